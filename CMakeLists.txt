@@ -1,7 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/missing.txt "required\ta C++ compiler\tg++\n")  # stays if project() fails
 set(parent_version "${CMAKE_PROJECT_VERSION}")
-project(klamm VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "A native C++20 Kafka client suite and a compact Kafka broker")
+project(klamm VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "A native C++23 Kafka client suite and a compact Kafka broker")
 if(NOT PROJECT_IS_TOP_LEVEL AND parent_version STREQUAL "")  # project() gives our version to a parent that has none
   foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
     unset(CMAKE_PROJECT_VERSION${part} CACHE)
@@ -23,13 +23,12 @@ option(KLAMM_WITH_LIBDEFLATE "Use libdeflate for faster gzip, if it is installed
 option(KLAMM_WITH_CURL "Support schema registries, OIDC and MSK IAM, if libcurl's headers are installed" ON)
 option(KLAMM_WITH_GSSAPI "Support Kerberos, if its headers are installed" ON)
 option(KLAMM_WITH_CJOSE "Check signed tokens in the broker, if cjose's headers are installed" ON)
-option(KLAMM_LINK_FMT "Link the fmt library instead of compiling it in, which builds faster" OFF)
 option(KLAMM_REQUIRE_FEATURES "Fail if an optional library is missing" OFF)
 option(KLAMM_DOWNLOAD_HEADERS "Download missing header libraries, at pinned hashes" OFF)
 set(KLAMM_ARCHIVE_DIR ${PROJECT_BINARY_DIR}/archives CACHE PATH "Where KLAMM_DOWNLOAD_HEADERS looks for archives before it downloads them there")
 option(KLAMM_WERROR "Treat warnings as errors" OFF)
 option(KLAMM_THREADS_ONLY "Skip single-threaded tests, for the thread sanitizer" OFF)
-option(KLAMM_MUTANTS "Build the simulations with mutants of the client and the broker; needs a preset" OFF)
+option(KLAMM_MUTANTS "Build the simulations with mutants of the client and the broker" OFF)
 option(KLAMM_PRECOMPILE "Precompile the headers that most sources include" OFF)
 option(KLAMM_UNITY_BUILD "Compile several sources as one file, which takes less than half the time" ON)
 option(KLAMM_LIBFUZZER "Run the fuzz targets with libFuzzer (Clang with -fsanitize=fuzzer-no-link)" OFF)
@@ -44,14 +43,15 @@ set(klamm_builds_programs OFF)  # otherwise a project that only embeds the broke
 if(KLAMM_BUILD_TOOLS OR KLAMM_BUILD_TESTS)
   set(klamm_builds_programs ON)
 endif()
-
 if(KLAMM_BUILD_BINDINGS OR KLAMM_BUILD_TESTS)
   enable_language(C)
 endif()
 
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
-string(FIND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" "-fsanitize=" sanitizers)  # -1: none
+set(klamm_flags "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}")
+string(FIND "${klamm_flags}" "-fsanitize=" sanitizers)  # -1: none
 
+set(KLAMM_SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})  # the ABI lasts for a minor version (docs/compatibility.md)
 set(klamm_shared_folder ${PROJECT_BINARY_DIR}/lib)
 if(CMAKE_LIBRARY_OUTPUT_DIRECTORY)
   set(klamm_shared_folder ${CMAKE_LIBRARY_OUTPUT_DIRECTORY})
@@ -59,10 +59,8 @@ endif()
 
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
 include(klamm_dependencies)
-include(klamm_hardening)
 include(klamm_layer)
 include(klamm_linker)
-include(klamm_namespaces)
 
 # All user-facing programs, built by `./dev build`. Add one with add_dependencies(programs <target>).
 if(PROJECT_IS_TOP_LEVEL OR KLAMM_BUILD_TESTS)  # a parent project may use the name
@@ -71,9 +69,6 @@ if(PROJECT_IS_TOP_LEVEL OR KLAMM_BUILD_TESTS)  # a parent project may use the na
 endif()
 
 add_subdirectory(libclient)
-if(KLAMM_BUILD_BINDINGS)
-  add_subdirectory(bindings/c)
-endif()
 if(KLAMM_BUILD_BROKER OR KLAMM_BUILD_TOOLS)
   add_subdirectory(broker-ref)
 endif()
@@ -81,6 +76,7 @@ if(KLAMM_BUILD_TOOLS)
   add_subdirectory(tools)
 endif()
 if(KLAMM_BUILD_BINDINGS)
+  add_subdirectory(bindings/c)
   add_subdirectory(bindings/python)
 endif()
 if(SKBUILD AND PROJECT_IS_TOP_LEVEL)

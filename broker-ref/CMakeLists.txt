@@ -3,9 +3,8 @@ set(public ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
 # The layers that the tools use too.
 klamm_layer(klamm_config ${src}/config INCLUDES ${src} DEPENDS klamm_base)
-klamm_layer(klamm_http_server ${src}/http_server INCLUDES ${src} DEPENDS klamm_base PRIVATE klamm_net klamm_dep::beast)
-klamm_optimize_less(klamm_http_server)
-klamm_rename(klamm_http_server boost)
+klamm_layer(klamm_http_server ${src}/http_server INCLUDES ${src} DEPENDS klamm_base PRIVATE klamm_net klamm_dep::beast COLD)
+target_compile_definitions(klamm_http_server PRIVATE boost=klamm_boost)  # see the same for Asio in klamm_layer.cmake
 # Boost includes these headers through macros, so the renaming changes their paths too. Boost 1.83 needs only the first.
 foreach(header config/user.hpp preprocessor/iteration/detail/iter/forward1.hpp utility/detail/result_of_iterate.hpp)
   file(CONFIGURE OUTPUT renamed/klamm_boost/${header} CONTENT "#include <boost/${header}>\n")
@@ -24,48 +23,36 @@ klamm_layer(klamm_log ${src}/log INCLUDES ${public} ${src} DEPENDS klamm_base kl
 klamm_compile_alone(src/log/validator.cc)  # runs per record, and a unity build would change what is inlined
 klamm_layer(klamm_raft ${src}/raft DEPENDS klamm_log klamm_net klamm_security PRIVATE klamm_dep::json)
 klamm_layer(klamm_image ${src}/image INCLUDES ${src} DEPENDS klamm_base klamm_protocol)
-klamm_layer(klamm_controller ${src}/controller DEPENDS klamm_raft klamm_image klamm_config klamm_work)
+klamm_layer(klamm_controller ${src}/controller DEPENDS klamm_raft klamm_image klamm_config klamm_work COLD)
 klamm_layer(klamm_replica ${src}/replica DEPENDS klamm_config klamm_log klamm_image klamm_client klamm_work)
 klamm_layer(klamm_coordinator ${src}/coordinator DEPENDS klamm_config klamm_log klamm_image klamm_replica PRIVATE klamm_dep::re2)
 klamm_layer(klamm_authentication ${src}/authentication INCLUDES ${src} DEPENDS klamm_security klamm_protocol klamm_config klamm_work
-            PRIVATE klamm_dep::re2 klamm_dep::openssl)
-klamm_use_features(klamm_authentication CJOSE)
-klamm_optimize_less(klamm_authentication)
+            PRIVATE klamm_dep::re2 klamm_dep::openssl FEATURES CJOSE COLD)
 klamm_layer(klamm_server ${src}/server INCLUDES ${src} DEPENDS klamm_authentication klamm_net klamm_protocol klamm_config klamm_image klamm_controller)
-klamm_layer(klamm_replication ${src}/replication DEPENDS klamm_replica klamm_controller)
+klamm_layer(klamm_replication ${src}/replication DEPENDS klamm_replica klamm_controller COLD HOT src/replication/replica_fetcher.cc)
 klamm_layer(klamm_share ${src}/share DEPENDS klamm_coordinator klamm_replication)
-klamm_layer(klamm_handlers ${src}/handlers DEPENDS klamm_server klamm_share klamm_replica klamm_coordinator klamm_controller PRIVATE klamm_dep::re2)
-klamm_layer(klamm_node ${src}/node DEPENDS klamm_handlers klamm_replication)
-klamm_optimize_less(klamm_controller)
-klamm_optimize_less(klamm_handlers ${src}/handlers/00_produce.cc ${src}/handlers/01_fetch.cc)
-klamm_optimize_less(klamm_replication ${src}/replication/replica_fetcher.cc)
-klamm_optimize_less(klamm_node)
-klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_share klamm_coordinator klamm_client klamm_http_server)
-klamm_optimize_less(klamm_faults)
+klamm_layer(klamm_handlers ${src}/handlers DEPENDS klamm_server klamm_share klamm_replica klamm_coordinator klamm_controller PRIVATE klamm_dep::re2
+            COLD HOT src/handlers/00_produce.cc src/handlers/01_fetch.cc)
+klamm_layer(klamm_node ${src}/node DEPENDS klamm_handlers klamm_replication COLD)
+klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_share klamm_coordinator klamm_client klamm_http_server COLD)
 
 # The embeddable broker: everything but main().
-add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded/embedded.cc ${src}/embedded/faults_api.cc ${src}/embedded/test_kit.cc ${src}/async_log.cc)
-klamm_compile_settings(klamm_broker)
-klamm_precompile(klamm_broker)
-klamm_optimize_less(klamm_broker)
+klamm_layer(klamm_broker ${src}/embedded SOURCES src/broker.cc src/async_log.cc INCLUDES ${public} DEPENDS klamm_node klamm_faults
+            PRIVATE klamm_producer klamm_consumer klamm_admin COLD)
 set_property(TARGET klamm_broker PROPERTY UNITY_BUILD OFF)  # klamm-broker links only the objects that it needs
-target_include_directories(klamm_broker PUBLIC ${public})
-target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
 
 # The explorer is a tool that uses only the broker's public interface. C++ tests get it with the broker's library.
 set(explore ${PROJECT_SOURCE_DIR}/tools/explore)
-klamm_layer(klamm_explore ${explore} INCLUDES ${PROJECT_SOURCE_DIR}/tools ${explore}/include DEPENDS klamm_broker PRIVATE klamm_admin)
+klamm_layer(klamm_explore ${explore} INCLUDES ${PROJECT_SOURCE_DIR}/tools ${explore}/include DEPENDS klamm_broker PRIVATE klamm_admin COLD)
 klamm_compile_alone(${explore}/embedded.cc)  # otherwise the klamm program would contain a broker
-klamm_optimize_less(klamm_explore)
 klamm_public_target(klamm_embedded klamm::broker "${public};${explore}/include;${PROJECT_SOURCE_DIR}/libclient/include" klamm_explore)
 
 # Each batch of the top layers includes most headers of the layers below, which is a third of its time.
 if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  klamm_add_precompiled(klamm_precompiled_broker <node/node_components.h>)
-  target_include_directories(klamm_precompiled_broker PRIVATE ${src} ${public})
   foreach(layer share handlers replication node broker)
-    klamm_use_precompiled(klamm_${layer} klamm_precompiled_broker)
+    klamm_precompile(klamm_${layer} _broker node/node_components.h)
   endforeach()
+  target_include_directories(klamm_precompiled_broker PRIVATE ${src} ${public})
 endif()
 
 if(NOT klamm_builds_programs)
@@ -73,18 +60,15 @@ if(NOT klamm_builds_programs)
 endif()
 
 # Only the program serves metrics, so that the library needs no prometheus-cpp.
-add_library(klamm_broker_metrics STATIC ${src}/program/metrics_endpoint.cc)
-klamm_compile_settings(klamm_broker_metrics)
-klamm_precompile(klamm_broker_metrics)
-klamm_optimize_less(klamm_broker_metrics)
-target_link_libraries(klamm_broker_metrics PUBLIC klamm_broker PRIVATE klamm_metrics)
+klamm_layer(klamm_broker_metrics SOURCES src/program/metrics_endpoint.cc DEPENDS klamm_broker PRIVATE klamm_metrics COLD)
 
-add_executable(klamm-broker ${src}/program/main.cc ${src}/program/environment.cc ${src}/program/quorum_check.cc)
-klamm_compile_settings(klamm-broker)
+klamm_program(klamm-broker SOURCES src/program/main.cc src/program/environment.cc src/program/quorum_check.cc
+              LINK klamm_broker_metrics klamm_dep::cli11)
 klamm_optimize_less(klamm-broker)
-target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics klamm_dep::cli11)
 klamm_drop_unused_libraries(klamm-broker)
-include(cmake/light_start.cmake)
+# Shrinks the table of relocations from 400 KB to 6 KB. An older loader would ignore the packed ones.
+try_compile(KLAMM_PACKS_RELOCATIONS SOURCE_FROM_CONTENT glibc.cc "#include <stdlib.h>\nstatic_assert(__GLIBC_MINOR__ >= 36);\nint main() {}")
+target_link_options(klamm-broker PRIVATE "$<$<BOOL:${KLAMM_PACKS_RELOCATIONS}>:LINKER:-z,pack-relative-relocs>")
 target_compile_definitions(klamm-broker PRIVATE KLAMM_VERSION="${PROJECT_VERSION}")
 if(klamm_has_dev_targets)
   add_dependencies(programs klamm-broker)

@@ -1,9 +1,7 @@
 # Each example is one program that uses only the public headers. The tests of docs/guide/examples.md, schemas.md and
 # transactions.md run them, and docs.demo runs the demo.
 if(KLAMM_BUILD_BROKER)
-  add_executable(klamm-demo demo/demo.cc demo/shop.cc)
-  klamm_compile_settings(klamm-demo)
-  target_link_libraries(klamm-demo PRIVATE klamm_broker klamm_producer klamm_consumer klamm_admin)
+  klamm_program(klamm-demo SOURCES demo/demo.cc demo/shop.cc LINK klamm_broker klamm_producer klamm_consumer klamm_admin)
 endif()
 
 set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown health-check worker-pool job-queue order-service exactly-once)

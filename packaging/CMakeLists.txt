@@ -1,23 +1,14 @@
 # The libraries that other projects link, whether they install Klamm or add its sources. Each is made of its layers' objects, so nothing
 # is compiled twice. Klamm's own programs and tests link the layers instead.
 
-# The C++ libraries keep their ABI only within a minor version, so that is their soname (docs/compatibility.md).
-set(KLAMM_SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
-
-set(client_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
-                  klamm_producer klamm_consumer klamm_admin klamm_processing)
-set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator
-                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_share klamm_node klamm_http_server klamm_faults klamm_broker
-                  klamm_explore)
-# The client layers that the broker depends on. The broker's shared library includes them.
 set(common_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
-                  klamm_producer klamm_consumer klamm_admin)
+                  klamm_producer klamm_consumer klamm_admin)  # the broker's shared library includes these too
+set(client_layers ${common_layers} klamm_processing)
+set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator klamm_authentication
+                  klamm_server klamm_handlers klamm_replication klamm_share klamm_node klamm_http_server klamm_faults klamm_broker klamm_explore)
 
 # What each library links, as names of klamm_libraries.cmake.
 set(client_needs openssl zlib zstd lz4 snappy)
-if(KLAMM_LINK_FMT)
-  list(APPEND client_needs libfmt)
-endif()
 if(KLAMM_HAS_LIBDEFLATE)
   list(APPEND client_needs deflate)
 endif()
@@ -89,8 +80,7 @@ function(klamm_assemble target kind name)
 
   target_include_directories(${target} INTERFACE "$<BUILD_INTERFACE:${${arg_EXPORT}_headers}>")
   if(NOT name STREQUAL "klamm-c")
-    target_compile_features(${target} PUBLIC cxx_std_20)
-    target_compile_options(${target} INTERFACE ${klamm_public_options})
+    target_compile_features(${target} PUBLIC cxx_std_23)
   endif()
 
   set(needs ${${arg_EXPORT}_needs} ${client_needs})

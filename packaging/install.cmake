@@ -56,7 +56,7 @@ list(JOIN cxx_runtime " " runtime_flags)
 if(NOT APPLE)  # as for klamm_archive
   string(APPEND runtime_flags " -Wl,-z,nodelete")
 endif()
-klamm_pkg_config(klamm "A native C++20 client for Apache Kafka" "" "${client_flags} ${runtime_flags} -pthread")
+klamm_pkg_config(klamm "A native C++23 client for Apache Kafka" "" "${client_flags} ${runtime_flags} -pthread")
 if(KLAMM_BUILD_BINDINGS)
   klamm_pkg_config(klamm-c "A Kafka client for C and for bindings of other languages" klamm "")
 endif()

@@ -8,8 +8,7 @@ include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 
 # For test code whose speed does not matter. Unlike with -O0, the libraries' precompiled headers stay valid.
 set(gcc_release $<AND:$<CXX_COMPILER_ID:GNU>,$<CONFIG:RelWithDebInfo>>)
-# With -Og, GCC warns about reading an empty std::optional even though the read is guarded.
-set(compile_quickly $<${gcc_release}:-Og> $<${gcc_release}:-Wno-maybe-uninitialized>)
+set(compile_quickly $<${gcc_release}:-Og>)
 add_compile_options($<${gcc_release}:-g0>)
 # gold links the test programs in a fraction of the default linker's time.
 if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld=")
@@ -20,14 +19,13 @@ add_link_options($<$<AND:${gcc_release},$<BOOL:${KLAMM_HAS_GOLD}>>:-fuse-ld=gold
 
 # The asan preset optimizes only the code where the tests spend their time. It cannot use headers precompiled without -O1.
 if(KLAMM_PRECOMPILE AND CMAKE_CXX_FLAGS_${build_type} MATCHES "-O0 .*-fsanitize=address")
-  klamm_add_precompiled(klamm_precompiled_optimised)
-  target_compile_options(klamm_precompiled_optimised PRIVATE -O1)
   foreach(layer base compress record log config)
     if(TARGET klamm_${layer})
       target_compile_options(klamm_${layer} PRIVATE -O1)
-      klamm_use_precompiled(klamm_${layer} klamm_precompiled_optimised)
+      klamm_precompile(klamm_${layer} _optimised)
     endif()
   endforeach()
+  target_compile_options(klamm_precompiled_optimised PRIVATE -O1)
   foreach(source decode encode print frame stored_record)
     set_source_files_properties(${PROJECT_SOURCE_DIR}/libclient/src/protocol/${source}.cc TARGET_DIRECTORY klamm_protocol
                                 PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
@@ -38,7 +36,6 @@ endif()
 function(klamm_harness_settings target)
   klamm_compile_settings(${target})
   target_compile_options(${target} PRIVATE -fPIC)  # must match the precompiled headers
-  target_link_libraries(${target} PRIVATE klamm_dep::fmt)
   klamm_precompile(${target})
 endfunction()
 
@@ -67,14 +64,14 @@ function(klamm_test_settings target)
   klamm_compile_settings(${target})
   target_compile_options(${target} PRIVATE -O0)
   if(NOT target STREQUAL klamm_test_headers)
-    klamm_use_precompiled(${target} klamm_test_headers)
+    set_property(TARGET ${target} PROPERTY PRECOMPILE_HEADERS_REUSE_FROM klamm_test_headers)
   endif()
 endfunction()
 file(CONFIGURE OUTPUT test_headers.cc CONTENT "int main() {}\n")
 add_executable(klamm_test_headers ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cc)  # an executable, because libraries use different options
 klamm_test_settings(klamm_test_headers)
 target_link_libraries(klamm_test_headers PRIVATE klamm_base GTest::gtest GTest::gmock)
-klamm_precompiled_headers(klamm_test_headers <gtest/gtest.h> <gmock/gmock.h>)
+klamm_precompiled_headers(klamm_test_headers gtest/gtest.h gmock/gmock.h)
 
 # klamm_gtest_program(TARGET SOURCES libraries...)
 function(klamm_gtest_program target sources)
@@ -142,7 +139,7 @@ endfunction()
 
 add_subdirectory(support)
 
-foreach(layer base compress record protocol security producer consumer admin processing)
+foreach(layer base json compress record protocol security producer consumer admin processing)
   klamm_unit_tests(${layer} klamm_${layer})
 endforeach()
 klamm_use_features(unit_security CURL GSSAPI)

@@ -4,8 +4,7 @@ set(src ${CMAKE_CURRENT_SOURCE_DIR})
 if(NOT KLAMM_HAS_PROTOBUF)
   set(without_protobuf EXCEPT "/protobuf_[^/]*$")
 endif()
-klamm_layer(klamm_formats ${src}/schemas/formats ${without_protobuf} INCLUDES ${src} DEPENDS klamm_serdes PRIVATE klamm_security klamm_dep::json)
-klamm_optimize_less(klamm_formats)
+klamm_layer(klamm_formats ${src}/schemas/formats ${without_protobuf} INCLUDES ${src} DEPENDS klamm_serdes PRIVATE klamm_security klamm_dep::json COLD)
 if(KLAMM_HAS_PROTOBUF)
   target_compile_definitions(klamm_formats PUBLIC KLAMM_HAS_PROTOBUF)
   target_link_libraries(klamm_formats PRIVATE klamm_dep::protobuf)
@@ -20,9 +19,7 @@ klamm_public_target(klamm_embedded_registry klamm::registry "${src}/registry/inc
 file(GLOB_RECURSE web CONFIGURE_DEPENDS ui/web/*)
 add_custom_command(OUTPUT assets.cc DEPENDS ${web} ui/embed.cmake VERBATIM
                    COMMAND ${CMAKE_COMMAND} -DWEB=${src}/ui/web -DOUTPUT=assets.cc -P ${src}/ui/embed.cmake)
-add_library(klamm_ui_assets STATIC ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
-klamm_compile_settings(klamm_ui_assets)
-target_include_directories(klamm_ui_assets PRIVATE ${src})
+klamm_layer(klamm_ui_assets SOURCES ${CMAKE_CURRENT_BINARY_DIR}/assets.cc INCLUDES ${src} DEPENDS klamm_base)
 
 # All commands. They are a library, so that tests can link them.
 set(elsewhere "/(manual_)?main[.]cc|/schemas/formats/[^/]*|/registry/[^/]*|/tools/explore/[^/]*")
@@ -38,10 +35,8 @@ if(KLAMM_BUILD_BROKER)
   target_link_libraries(klamm_tools PRIVATE klamm_raft klamm_faults klamm_explore)
 endif()
 
-add_executable(klamm-cli main.cc)
-klamm_compile_settings(klamm-cli)
+klamm_program(klamm-cli SOURCES main.cc LINK klamm_tools)
 set_target_properties(klamm-cli PROPERTIES OUTPUT_NAME klamm)
-target_link_libraries(klamm-cli PRIVATE klamm_tools)
 
 # Aliases for the tools: klamm-topics and so on here, and Apache Kafka's script names in a separate directory.
 function(klamm_tools_with programs result)
@@ -59,37 +54,24 @@ endif()
 set(KLAMM_TOOL_NAMES ${tools} PARENT_SCOPE)
 set(KLAMM_OWN_TOOL_NAMES ${own_tools} PARENT_SCOPE)
 set(links "")
-foreach(tool ${own_tools})
+foreach(tool ${own_tools} ${tools})
   list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink klamm klamm-${tool})
 endforeach()
 foreach(tool ${tools})
-  list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink klamm klamm-${tool})
-  foreach(ending "" .sh)
-    list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink ../klamm kafka/kafka-${tool}${ending})
-  endforeach()
+  list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink ../klamm kafka/kafka-${tool}
+                    COMMAND ${CMAKE_COMMAND} -E create_symlink ../klamm kafka/kafka-${tool}.sh)
 endforeach()
 add_custom_command(TARGET klamm-cli POST_BUILD WORKING_DIRECTORY $<TARGET_FILE_DIR:klamm-cli>
                    COMMAND ${CMAKE_COMMAND} -E make_directory kafka ${links} VERBATIM)
 
 # Man pages and completion scripts, generated from the tools' option tables.
-add_executable(klamm-manual manual_main.cc)
-klamm_compile_settings(klamm-manual)
-target_link_libraries(klamm-manual PRIVATE klamm_tools)
-set(completions ${CMAKE_CURRENT_BINARY_DIR}/completions)
-set(scripts "")
-foreach(script klamm=bash _klamm=zsh klamm.fish=fish)
-  string(REPLACE "=" ";" script ${script})
-  list(GET script 0 file)
-  list(GET script 1 shell)
-  add_custom_command(OUTPUT ${completions}/${file} COMMAND ${CMAKE_COMMAND} -E make_directory ${completions}
-                     COMMAND klamm-cli completion ${shell} > ${completions}/${file} DEPENDS klamm-cli VERBATIM)
-  list(APPEND scripts ${completions}/${file})
-endforeach()
-set(man ${CMAKE_CURRENT_BINARY_DIR}/man)
-add_custom_command(OUTPUT ${man}/klamm.1.gz COMMAND ${CMAKE_COMMAND} -E rm -rf ${man} COMMAND klamm-manual ${man}
-                   COMMAND ${KLAMM_GZIP} -9nr ${man} DEPENDS klamm-manual VERBATIM)
+klamm_program(klamm-manual SOURCES manual_main.cc LINK klamm_tools)
+add_custom_command(OUTPUT man/klamm.1.gz DEPENDS klamm-cli klamm-manual VERBATIM
+                   COMMAND ${CMAKE_COMMAND} -E rm -rf man COMMAND klamm-manual man COMMAND ${KLAMM_GZIP} -9nr man
+                   COMMAND ${CMAKE_COMMAND} -E make_directory completions COMMAND klamm-cli completion bash > completions/klamm
+                   COMMAND klamm-cli completion zsh > completions/_klamm COMMAND klamm-cli completion fish > completions/klamm.fish)
 if(KLAMM_INSTALL AND (NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR))  # the programs must run here
-  add_custom_target(klamm_help_files ALL DEPENDS ${scripts} ${man}/klamm.1.gz)
+  add_custom_target(klamm_help_files ALL DEPENDS man/klamm.1.gz)
 endif()
 if(klamm_has_dev_targets)
   add_dependencies(programs klamm-cli)

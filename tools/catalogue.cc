@@ -1,6 +1,6 @@
 #include "catalogue.h"
 
-#include <fmt/format.h>
+#include "base/format.h"
 
 namespace klamm::tools {
 
@@ -42,7 +42,7 @@ int runTool(const Tool& tool, const Call& call) {
 }
 
 std::string programOf(const Tool& tool) {
-  return tool.programs == Programs::None ? "" : fmt::format("klamm-{}", tool.name);
+  return tool.programs == Programs::None ? "" : formatted("klamm-{}", tool.name);
 }
 
 std::string overviewText(bool showsAll) {
@@ -51,11 +51,11 @@ std::string overviewText(bool showsAll) {
       "Usage: klamm COMMAND [options]      klamm COMMAND --help\n";
   for (const auto& [section, title] : kSectionTitles) {
     if (section >= Section::Rare && !showsAll) break;
-    text += fmt::format("\n{}:\n", title);
+    text += formatted("\n{}:\n", title);
     const int width = section == Section::RareKafka ? 25 : 19;
     for (const Tool& tool : kTools)
-      if (tool.section == section) text += fmt::format("  {:<{}}  {}\n", tool.name, width, tool.summary);
-    if (section == Section::Everyday) text += fmt::format("\nTry it:\n{}", kFirstSteps);
+      if (tool.section == section) text += formatted("  {:<{}}  {}\n", tool.name, width, tool.summary);
+    if (section == Section::Everyday) text += formatted("\nTry it:\n{}", kFirstSteps);
   }
   return text + (showsAll ? "\n" : "\nklamm help --all lists the other commands, and the rest of Kafka's tools.\n") +
          "Kafka's tools have the options and output of Kafka 4.4. They can also be run as klamm-topics, kafka-topics,\n"

@@ -2,13 +2,11 @@
 
 #include "completion.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "catalogue.h"
 #include "common/terminal.h"
 
@@ -45,8 +43,8 @@ bool takesServerProperties(const Tool& tool) { return tool.name == "broker" || t
 
 /// Returns the long form of an option, and the short one if it has one.
 std::vector<std::string> flagsOf(const Option& option) {
-  std::vector<std::string> flags = {fmt::format("--{}", option.name)};
-  if (option.letter != 0) flags.push_back(fmt::format("-{}", option.letter));
+  std::vector<std::string> flags = {formatted("--{}", option.name)};
+  if (option.letter != 0) flags.push_back(formatted("-{}", option.letter));
   return flags;
 }
 
@@ -72,7 +70,7 @@ std::string casePatterns(OptionValueKind values) {
     for (const Option& option : shownOptions(tool.command))
       if (valueKindOf(option) == values && option.takes == Takes::Value)
         for (const std::string& flag : flagsOf(option))
-          patterns += fmt::format("{}'{}'/{}", patterns.empty() ? "" : " | ", tool.name, flag);
+          patterns += formatted("{}'{}'/{}", patterns.empty() ? "" : " | ", tool.name, flag);
   return patterns;
 }
 
@@ -84,9 +82,9 @@ std::string bashScript() {
       names.append(names.empty() ? "--" : " --").append(option.name);
     std::string verbs;
     for (const Verb& verb : tool.command.verbs) verbs.append(verb.name).append(" ");
-    script += fmt::format("    '{}') echo '{}{}' ;;\n", tool.name, verbs, names);
+    script += formatted("    '{}') echo '{}{}' ;;\n", tool.name, verbs, names);
   }
-  script += fmt::format(
+  script += formatted(
       "  esac\n}}\n"
       "_klamm() {{\n"
       "  local current=${{COMP_WORDS[COMP_CWORD]}} before=${{COMP_WORDS[COMP_CWORD-1]}} command=${{COMP_WORDS[0]##*/}} "
@@ -125,9 +123,9 @@ std::string bashScript() {
       "  [[ -z $words ]] || mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$current\")\n"
       "}}\n"
       "complete -F _klamm klamm {5}\n",
-      toolNames(), fmt::join(kShells, " "), casePatterns(OptionValueKind::Files),
+      toolNames(), joinedWith(kShells, " "), casePatterns(OptionValueKind::Files),
       casePatterns(OptionValueKind::Directories), casePatterns(OptionValueKind::Anything),
-      fmt::join(otherPrograms(), " "));
+      joinedWith(otherPrograms(), " "));
   return script;
 }
 
@@ -145,10 +143,10 @@ std::string inQuotes(std::string_view text, std::string_view special = "") {
 }
 
 std::string zshScript() {
-  std::string script = fmt::format("#compdef klamm {}\n# Made by: klamm completion zsh\nlocal -a klamm_commands=(\n",
-                                   fmt::join(otherPrograms(), " "));
+  std::string script = formatted("#compdef klamm {}\n# Made by: klamm completion zsh\nlocal -a klamm_commands=(\n",
+                                 joinedWith(otherPrograms(), " "));
   for (const Tool& tool : allTools())
-    if (!hasTwoWords(tool)) script += "  " + inQuotes(fmt::format("{}:{}", tool.name, tool.summary)) + "\n";
+    if (!hasTwoWords(tool)) script += "  " + inQuotes(formatted("{}:{}", tool.name, tool.summary)) + "\n";
   script +=
       ")\n"
       "local klamm_command=${service#klamm-}\n"
@@ -163,7 +161,7 @@ std::string zshScript() {
       "fi\n";
   for (const Tool& tool : allTools())
     if (hasTwoWords(tool))
-      script += fmt::format(
+      script += formatted(
           "if (( CURRENT > 2 )) && [[ \"$klamm_command $words[2]\" == '{0}' ]]; then\n"
           "  klamm_command='{0}'\n"
           "  shift words\n"
@@ -174,25 +172,25 @@ std::string zshScript() {
       "case $klamm_command in\n"
       "  help) _describe -t commands command klamm_commands; compadd -- --all ;;\n";
   for (const Tool& tool : allTools()) {
-    script += fmt::format("  '{}')\n    _arguments", tool.name);
+    script += formatted("  '{}')\n    _arguments", tool.name);
     for (const Option& option : shownOptions(tool.command)) {
       const std::string_view action = zshActionFor(valueKindOf(option));
       std::string value;
       if (option.takes != Takes::Nothing) {
         for (const char c : option.value) value.append(c == ':' ? "\\:" : std::string(1, c));
-        value = fmt::format("{}{}:{}", option.takes == Takes::OptionalValue ? "::" : ":",
-                            value.empty() ? "value" : value, action);
+        value = formatted("{}{}:{}", option.takes == Takes::OptionalValue ? "::" : ":", value.empty() ? "value" : value,
+                          action);
       }
       std::string help = inQuotes(option.help, "[]:\\");
       for (const std::string& flag : flagsOf(option))
-        script += fmt::format(" \\\n      {}", inQuotes("*" + flag + "[") + help + inQuotes("]" + value));
+        script += formatted(" \\\n      {}", inQuotes("*" + flag + "[") + help + inQuotes("]" + value));
     }
     if (!tool.command.verbs.empty()) {
       std::string verbs;
       for (const Verb& verb : tool.command.verbs) verbs.append(verbs.empty() ? "" : " ").append(verb.name);
-      script += fmt::format(" \\\n      '1:command:({})'", verbs);
+      script += formatted(" \\\n      '1:command:({})'", verbs);
     }
-    if (tool.name == "completion") script += fmt::format(" \\\n      '1:shell:({})'", fmt::join(kShells, " "));
+    if (tool.name == "completion") script += formatted(" \\\n      '1:shell:({})'", joinedWith(kShells, " "));
     if (takesServerProperties(tool)) script += " \\\n      '1:server.properties:_files'";
     script += " ;;\n";
   }
@@ -203,31 +201,31 @@ std::string fishScript() {
   std::string script = "# Made by: klamm completion fish\ncomplete -c klamm -f\n";
   for (const Tool& tool : allTools()) {
     if (!hasTwoWords(tool))
-      script += fmt::format("complete -c klamm -n __fish_use_subcommand -a {} -d {}\n", tool.name,
-                            inQuotes(tool.summary, "\\"));
+      script += formatted("complete -c klamm -n __fish_use_subcommand -a {} -d {}\n", tool.name,
+                          inQuotes(tool.summary, "\\"));
     std::string seen(tool.name);
     if (hasTwoWords(tool)) seen.replace(seen.find(' '), 1, "; and __fish_seen_subcommand_from ");
-    const std::string within = fmt::format("complete -c klamm -n '__fish_seen_subcommand_from {}'", seen);
+    const std::string within = formatted("complete -c klamm -n '__fish_seen_subcommand_from {}'", seen);
     const std::string program = programOf(tool);
-    const std::string alone = fmt::format("complete -c {}", program);
+    const std::string alone = formatted("complete -c {}", program);
     if (!program.empty()) script += alone + (takesServerProperties(tool) ? "\n" : " -f\n");
     if (takesServerProperties(tool)) script += within + " -F\n";
     for (const Verb& verb : tool.command.verbs) {
-      const std::string words = fmt::format(" -a {} -d {}\n", verb.name, inQuotes(verb.summary, "\\"));
+      const std::string words = formatted(" -a {} -d {}\n", verb.name, inQuotes(verb.summary, "\\"));
       script += within + words + alone + words;
     }
     for (const Option& option : shownOptions(tool.command)) {
       const std::string_view value = fishFlagsFor(valueKindOf(option));
-      const std::string letter = option.letter != 0 ? fmt::format(" -s {}", option.letter) : "";
+      const std::string letter = option.letter != 0 ? formatted(" -s {}", option.letter) : "";
       const std::string words =
-          fmt::format("{} -l {}{} -d {}\n", letter, option.name, value, inQuotes(option.help, "\\"));
+          formatted("{} -l {}{} -d {}\n", letter, option.name, value, inQuotes(option.help, "\\"));
       script += within + words;
       if (!program.empty()) script += alone + words;
     }
   }
-  script += fmt::format("complete -c klamm -n '__fish_seen_subcommand_from help' -a '{} --all'\n", toolNames());
-  return script + fmt::format("complete -c klamm -n '__fish_seen_subcommand_from completion' -a '{}'\n",
-                              fmt::join(kShells, " "));
+  script += formatted("complete -c klamm -n '__fish_seen_subcommand_from help' -a '{} --all'\n", toolNames());
+  return script +
+         formatted("complete -c klamm -n '__fish_seen_subcommand_from completion' -a '{}'\n", joinedWith(kShells, " "));
 }
 
 int runCompletion(const Arguments& arguments) {
@@ -242,8 +240,7 @@ std::string completionScript(std::string_view shell) {
   if (shell == "bash") return bashScript();
   if (shell == "zsh") return zshScript();
   if (shell == "fish") return fishScript();
-  throw UsageError(
-      fmt::format("'{}' is not a supported shell (bash, zsh or fish){}", shell, didYouMean(shell, kShells)));
+  throw UsageError(formatted("'{}' is not a supported shell (bash, zsh or fish){}", shell, didYouMean(shell, kShells)));
 }
 
 extern const Command kCompletionCommand = {

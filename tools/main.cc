@@ -1,6 +1,5 @@
 // klamm: Kafka's console tools in one program. The first argument or the program name selects the tool.
 
-#include <fmt/format.h>
 #include <klamm/exceptions.h>
 
 #include <csignal>
@@ -11,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
 #include "catalogue.h"
 #include "common/terminal.h"
 
@@ -36,7 +36,7 @@ std::string adviceFor(std::string_view unknownName) {
 }
 
 int unknownCommand(std::string_view name) {
-  reportError(fmt::format("unknown command '{}'{}", name, adviceFor(name)));
+  reportError(formatted("unknown command '{}'{}", name, adviceFor(name)));
   return 1;
 }
 
@@ -44,7 +44,7 @@ int unknownCommand(std::string_view name) {
 /// message and an exit code.
 int guarded(const Tool& tool, const Call& call) {
   if (!call.words.empty())
-    if (const Tool* longer = findTool(fmt::format("{} {}", tool.name, call.words.front())))
+    if (const Tool* longer = findTool(formatted("{} {}", tool.name, call.words.front())))
       return guarded(*longer, {call.name + " " + call.words.front(), {call.words.begin() + 1, call.words.end()}});
   try {
     return runTool(tool, call);
@@ -82,7 +82,7 @@ int run(std::vector<std::string> words) {
     return 0;
   }
   if (words.front() == "--version" || words.front() == "version") {
-    print(fmt::format("klamm {}\n", KLAMM_VERSION));
+    print(formatted("klamm {}\n", KLAMM_VERSION));
     return 0;
   }
   const std::string name = words.front();
@@ -96,7 +96,7 @@ int run(std::vector<std::string> words) {
 int checkOutput(int code) {
   const int error = lostOutput();
   if (error == 0) return code;
-  reportError(fmt::format("cannot write to standard output: {}", std::strerror(error)));
+  reportError(formatted("cannot write to standard output: {}", std::strerror(error)));
   return code == 0 ? 1 : code;
 }
 

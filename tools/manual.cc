@@ -1,8 +1,8 @@
 #include "manual.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+
+#include "base/format.h"
 
 namespace klamm::tools {
 namespace {
@@ -32,8 +32,8 @@ std::string roffTitle(std::string_view name) {
 }
 
 std::string heading(std::string_view page) {
-  return fmt::format(".\\\" Generated from the tool's option table.\n.TH {} 1 \"\" \"Klamm {}\" \"Klamm\"\n",
-                     roffTitle(page), KLAMM_VERSION);
+  return formatted(".\\\" Generated from the tool's option table.\n.TH {} 1 \"\" \"Klamm {}\" \"Klamm\"\n",
+                   roffTitle(page), KLAMM_VERSION);
 }
 
 /// Marks lines as preformatted.
@@ -50,11 +50,11 @@ std::string lowered(std::string_view sentence) {
 std::string optionEntries(const Command& command) {
   std::string entries;
   for (const Option& option : shownOptions(command)) {
-    entries += fmt::format(".TP\n\\fB\\-\\-{}\\fR", roffText(option.name));
-    if (option.letter != 0) entries += fmt::format(", \\fB\\-{}\\fR", option.letter);
-    if (option.takes == Takes::Value) entries += fmt::format(" \\fI{}\\fR", roffText(option.value));
-    if (option.takes == Takes::OptionalValue) entries += fmt::format(" [\\fI{}\\fR]", roffText(option.value));
-    entries += fmt::format("\n{}\n", roffText(option.help));
+    entries += formatted(".TP\n\\fB\\-\\-{}\\fR", roffText(option.name));
+    if (option.letter != 0) entries += formatted(", \\fB\\-{}\\fR", option.letter);
+    if (option.takes == Takes::Value) entries += formatted(" \\fI{}\\fR", roffText(option.value));
+    if (option.takes == Takes::OptionalValue) entries += formatted(" [\\fI{}\\fR]", roffText(option.value));
+    entries += formatted("\n{}\n", roffText(option.help));
   }
   return entries;
 }
@@ -62,9 +62,9 @@ std::string optionEntries(const Command& command) {
 /// Describes a command such as "cluster start" on the page of its first word.
 std::string sectionOf(const Tool& tool) {
   const Command& command = tool.command;
-  return fmt::format(".SH {}\n.B klamm {}\n{}\n.PP\n{}\n{}.PP\n{}", roffTitle(tool.name), roffText(tool.name),
-                     roffText(command.usage), roffText(command.summary), optionEntries(command),
-                     verbatim(command.examples));
+  return formatted(".SH {}\n.B klamm {}\n{}\n.PP\n{}\n{}.PP\n{}", roffTitle(tool.name), roffText(tool.name),
+                   roffText(command.usage), roffText(command.summary), optionEntries(command),
+                   verbatim(command.examples));
 }
 
 }  // namespace
@@ -79,9 +79,9 @@ std::string overviewPage() {
                      "[options]\n" +
                      ".br\n.B klamm\n.I COMMAND\n.B \\-\\-help\n.SH COMMANDS\n";
   for (const auto& [section, title] : kSectionTitles) {
-    page += fmt::format(".SS {}\n", roffText(title));
+    page += formatted(".SS {}\n", roffText(title));
     for (const Tool& tool : allTools())
-      if (tool.section == section) page += fmt::format(".TP\n.B {}\n{}\n", roffText(tool.name), roffText(tool.summary));
+      if (tool.section == section) page += formatted(".TP\n.B {}\n{}\n", roffText(tool.name), roffText(tool.summary));
   }
   page += ".SH DESCRIPTION\n" +
           roffText(
@@ -93,19 +93,19 @@ std::string overviewPage() {
   std::string others;
   for (const Tool& tool : allTools())
     if (const std::string program = programOf(tool); !program.empty())
-      others += fmt::format("{}.BR {} (1)", others.empty() ? "" : ",\n", roffText(program));
+      others += formatted("{}.BR {} (1)", others.empty() ? "" : ",\n", roffText(program));
   return page + others + "\n";
 }
 
 std::string toolPage(const Tool& tool) {
   const Command& command = tool.command;
   const std::string name = programOf(tool);
-  std::string page = heading(name) + fmt::format(".SH NAME\n{} \\- {}\n.SH SYNOPSIS\n.B {}\n{}\n.SH DESCRIPTION\n{}\n",
-                                                 roffText(name), roffText(lowered(command.summary)), roffText(name),
-                                                 roffText(command.usage), roffText(command.summary));
+  std::string page = heading(name) + formatted(".SH NAME\n{} \\- {}\n.SH SYNOPSIS\n.B {}\n{}\n.SH DESCRIPTION\n{}\n",
+                                               roffText(name), roffText(lowered(command.summary)), roffText(name),
+                                               roffText(command.usage), roffText(command.summary));
   if (!command.verbs.empty()) page += ".SH COMMANDS\n";
   for (const Verb& verb : command.verbs)
-    page += fmt::format(".TP\n.B {}\n{}\n", roffText(verb.name), roffText(verb.summary));
+    page += formatted(".TP\n.B {}\n{}\n", roffText(verb.name), roffText(verb.summary));
   page += ".SH OPTIONS\n" + optionEntries(command);
   if (!command.examples.empty()) page += ".SH EXAMPLES\n" + verbatim(command.examples);
   for (const Tool& longer : allTools())

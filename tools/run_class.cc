@@ -1,10 +1,9 @@
 // klamm run-class: runs the command that replaces one of Kafka's main classes.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstddef>
 
+#include "base/format.h"
 #include "catalogue.h"
 #include "common/terminal.h"
 
@@ -32,10 +31,10 @@ int runRunClass(const Command& command, const Call& call) {
   const Tool* tool = findToolOfClass(*name);
   if (tool == nullptr)
     throw ToolError(
-        fmt::format("Klamm has no command for the class {}, and cannot run Java. See klamm help --all", *name));
+        formatted("Klamm has no command for the class {}, and cannot run Java. See klamm help --all", *name));
   for (const std::string_view option : {"name", "loggc"})
-    if (arguments->has(option)) say(fmt::format("Warning: -{} has no effect without Java.", option));
-  Call inner{fmt::format("{} {}", call.name, *name), {name + 1, call.words.end()}};
+    if (arguments->has(option)) say(formatted("Warning: -{} has no effect without Java.", option));
+  Call inner{formatted("{} {}", call.name, *name), {name + 1, call.words.end()}};
   if (arguments->has("daemon")) {
     if (tool->name != "server-start") throw UsageError("-daemon is supported only for kafka.Kafka");
     inner.words.insert(inner.words.begin(), "-daemon");

@@ -21,7 +21,7 @@ body:
       description: >-
         Use `klamm::version()` from `<klamm/version.h>` in C++, `klamm_version()` in C, `klamm.__version__` in Python, or
         `klamm --version`. Add your system, and how you installed Klamm.
-      placeholder: 0.4.0, the wheel, Python 3.12 on Ubuntu 24.04
+      placeholder: 0.4.0, the wheel, Python 3.15 on Ubuntu 24.04
     validations:
       required: true
   - type: input

@@ -18,19 +18,20 @@ jobs:
     timeout-minutes: 90
     container:
       image: python:3.15-bookworm  # Debian 12
-      # Tests put clusters in network namespaces, and the sanitizers turn off address randomization. --init reaps killed brokers.
+      # Tests put clusters in network namespaces. --init reaps killed brokers.
       options: --privileged --init
     env:
       CCACHE_DIR: /ccache
       CCACHE_MAXSIZE: 1G
       LANG: C.UTF-8
     steps:
-      - uses: actions/checkout@v4
-      - uses: ./.github/actions/languages
-      - uses: actions/cache@v4
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0  # the linters need the history to tell which files are new
+      - uses: ./.github/actions/tools
+      - uses: actions/cache@v6
         with:
           path: /ccache
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

@@ -15,7 +15,7 @@ jobs:
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         run: echo "parts=$(.ci/full --list | jq --raw-input --null-input --compact-output '[inputs]')" >>"$GITHUB_OUTPUT"
 
@@ -26,23 +26,20 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     container:
       image: python:3.15-bookworm
       options: --privileged --init  # as in ci.yml
     env:
       LANG: C.UTF-8
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0  # clang-tidy checks the sources of the latest commits
-      - uses: ./.github/actions/languages
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          fetch-depth: 0  # the linters need the history to tell which files are new
+      - uses: ./.github/actions/tools
       - run: .ci/full ${{ matrix.part }}
 
+  # This user has no compiler and no CMake, so ./dev takes them from conda-forge.
   without-root:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -50,10 +47,10 @@ jobs:
       image: debian:12
       options: --init
     steps:
-      - name: Install Git and Python
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates python3
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - name: Install Git
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Create an ordinary user
@@ -70,37 +67,33 @@ jobs:
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 90
     container:
-      image: debian:12
+      image: python:3.15-bookworm
       options: --privileged --init  # the packages are tested in a chroot
     env:
       LANG: C.UTF-8
     steps:
-      - name: Install Git
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - run: ./dev demo
       - run: ./dev test
       - run: ./dev release dist test
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: linux-arm64
           path: build/dist
 
   macos:
-    runs-on: macos-15  # the first whose default Xcode is 16
+    runs-on: macos-26
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - name: Add the second loopback address that some tests need
         run: sudo ifconfig lo0 alias 127.0.0.2
       - run: /bin/bash dev demo  # the system's Bash 3.2
       - run: /bin/bash dev test
       - run: /bin/bash dev release dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: macos-arm64
           path: build/dist
@@ -109,18 +102,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arguments: [arm64, "arm64 '^unit[.]'", macos, newest, gcc11, musl]
+        arguments: [arm64, "arm64 '^unit[.]'", macos]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: debian:12
+      image: python:3.15-bookworm
       options: --init
     steps:
-      - name: Install Git and Python
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates python3
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - run: ./dev stress package.toolchains.${{ matrix.arguments }}

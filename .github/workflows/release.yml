@@ -11,9 +11,11 @@ permissions:
 jobs:
   version:
     runs-on: ubuntu-latest
-    timeout-minutes: 5
+    timeout-minutes: 10
+    container: python:3.15-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - name: Check that the tag is the project's version
         run: test "$GITHUB_REF_NAME" = "v$(packaging/release.py version)"
       - run: packaging/release.py check
@@ -29,14 +31,11 @@ jobs:
       env:
         LANG: C.UTF-8
     steps: &linux-steps
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - run: ./dev release
       # Upload first: the tests install many packages, and any of those could change the files.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ github.job }}
           path: build/artifacts
@@ -53,12 +52,13 @@ jobs:
 
   macos:
     needs: version
-    runs-on: macos-15  # the first whose default Xcode is 16
+    runs-on: macos-26
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
       - run: ./dev release dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: macos
           path: build/dist
@@ -78,15 +78,15 @@ jobs:
     steps:
       # A job whose tests have failed has uploaded its files too, so its result decides.
       - if: needs.macos.result == 'success'
-        uses: actions/download-artifact@v4
+        uses: actions/download-artifact@v8
         with:
           name: macos
       - if: needs.linux-arm64.result == 'success'
-        uses: actions/download-artifact@v4
+        uses: actions/download-artifact@v8
         with:
           name: linux-arm64
       # This comes last, so that its sources and notes replace those of ARM64.
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: linux-x86-64
       - run: sha256sum klamm-* >SHA256SUMS

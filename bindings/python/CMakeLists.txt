@@ -6,11 +6,11 @@ endif()
 set(package ${PROJECT_BINARY_DIR}/python/klamm)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.c)
 add_library(klamm-python MODULE EXCLUDE_FROM_ALL ${sources})
-target_compile_definitions(klamm-python PRIVATE Py_LIMITED_API=0x030B0000)
+target_compile_definitions(klamm-python PRIVATE Py_LIMITED_API=0x030F0000)
 target_compile_options(klamm-python PRIVATE -Wall -Wextra $<$<NOT:$<PLATFORM_ID:Darwin>>:-fno-plt>)
 target_link_libraries(klamm-python PRIVATE klamm-c klamm_dep::python Threads::Threads)
-set_target_properties(klamm-python PROPERTIES C_STANDARD 11 C_VISIBILITY_PRESET hidden OUTPUT_NAME _native PREFIX "" SUFFIX .abi3.so
-                                              LIBRARY_OUTPUT_DIRECTORY ${package})
+set_target_properties(klamm-python PROPERTIES C_STANDARD 23 C_STANDARD_REQUIRED ON C_VISIBILITY_PRESET hidden
+                                              OUTPUT_NAME _native PREFIX "" SUFFIX .abi3.so LIBRARY_OUTPUT_DIRECTORY ${package})
 
 file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/bindings/c/include/*.h)
 set(generated ${package}/_c.py ${package}/_constants.py)

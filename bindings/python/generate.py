@@ -19,8 +19,7 @@ HARMLESS_DIRECTIVES = r"""(?mx)
   | ^\#include\ .*
 """
 NOTICE = '"""Generated from the C headers by bindings/python/generate.py. Do not edit."""'
-IMPORTS = f"""from __future__ import annotations
-from collections.abc import Callable
+IMPORTS = f"""from collections.abc import Callable
 from ctypes import POINTER, Structure, c_char_p, c_void_p, {", ".join(NUMBERS.values())}
 from typing import Any
 from ._constants import *

@@ -1,10 +1,9 @@
 #include "async_log.h"
 
-#include <fmt/format.h>
-
 #include <deque>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/peer_text.h"
 #include "base/process.h"
@@ -43,9 +42,9 @@ std::string asOneLine(std::string_view text) {
       out += "\\n";
     } else if (byte == 0xC2) {
       ++i;
-      out += fmt::format("\\u00{:02x}", static_cast<unsigned char>(line[i]));
+      out += formatted("\\u00{:02x}", static_cast<unsigned char>(line[i]));
     } else {
-      out += fmt::format("\\x{:02x}", byte);
+      out += formatted("\\x{:02x}", byte);
     }
   }
   return out;
@@ -80,7 +79,7 @@ struct AsyncLog::State {
         working = true;
       }
       if (omittedBefore != 0)
-        deliver(LogLevel::Warn, fmt::format("{} log lines were dropped: the log output is too slow", omittedBefore));
+        deliver(LogLevel::Warn, formatted("{} log lines were dropped: the log output is too slow", omittedBefore));
       deliver(taken.level, taken.text);
     }
     const MutexLock lock(mutex);

@@ -1,6 +1,5 @@
 #include "broker.h"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <chrono>

@@ -1,5 +1,5 @@
 # To build it standalone: cmake -B build && cmake --build build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(klamm_example_asio_server LANGUAGES CXX)
 add_executable(asio-server main.cc)
 if(NOT TARGET klamm::klamm)  # not inside Klamm's own build
@@ -9,5 +9,4 @@ if(NOT TARGET klamm::klamm)  # not inside Klamm's own build
   # Asio 1.22 does not detect Clang's coroutines.
   target_compile_definitions(asio-server PRIVATE ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1)
 endif()
-target_compile_features(asio-server PRIVATE cxx_std_20)
 target_link_libraries(asio-server PRIVATE klamm::klamm)

@@ -1,5 +1,5 @@
 # To build it standalone: cmake -B build && cmake --build build && ctest --test-dir build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(klamm_example_embedded_test LANGUAGES CXX)
 if(NOT TARGET klamm::broker)  # not inside Klamm's own build
   find_package(klamm REQUIRED COMPONENTS client broker)
@@ -7,7 +7,6 @@ endif()
 find_package(GTest REQUIRED)
 enable_testing()
 add_executable(embedded-test shop.cc shop_test.cc)
-target_compile_features(embedded-test PRIVATE cxx_std_20)
 target_link_libraries(embedded-test PRIVATE klamm::klamm klamm::broker GTest::gtest GTest::gtest_main)
 if(PROJECT_IS_TOP_LEVEL)
   add_test(NAME embedded-test COMMAND embedded-test)

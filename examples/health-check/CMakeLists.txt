@@ -1,9 +1,8 @@
 # To build it standalone: cmake -B build && cmake --build build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(klamm_example_health_check LANGUAGES CXX)
 if(NOT TARGET klamm::klamm)  # not inside Klamm's own build
   find_package(klamm REQUIRED)
 endif()
 add_executable(health-check main.cc)
-target_compile_features(health-check PRIVATE cxx_std_20)
 target_link_libraries(health-check PRIVATE klamm::klamm)

@@ -1,5 +1,5 @@
 # To build it standalone: cmake -B build && cmake --build build && ctest --test-dir build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(klamm_example_librdkafka_test LANGUAGES CXX)
 if(NOT TARGET klamm::broker)  # not inside Klamm's own build
   find_package(klamm REQUIRED COMPONENTS broker)
@@ -9,7 +9,6 @@ find_path(RDKAFKA_INCLUDE_DIR librdkafka/rdkafkacpp.h REQUIRED)
 find_library(RDKAFKA_LIBRARY rdkafka++ REQUIRED)
 enable_testing()
 add_executable(librdkafka-test shop_test.cc)
-target_compile_features(librdkafka-test PRIVATE cxx_std_20)
 target_include_directories(librdkafka-test SYSTEM PRIVATE ${RDKAFKA_INCLUDE_DIR})
 target_link_libraries(librdkafka-test PRIVATE ${RDKAFKA_LIBRARY} klamm::broker GTest::gtest GTest::gtest_main)
 if(PROJECT_IS_TOP_LEVEL)

@@ -14,10 +14,10 @@ function(klamm_drop_unused_libraries target)
   endif()
 endfunction()
 
-# klamm_apple_exports(MAP OUTPUT): translates a version script for Apple's linker, which matches mangled names. It reads C names,
-# and C++ prefixes such as `klamm::broker::Embedded::*`. A scope includes its type information, vtables and static variables.
+# klamm_apple_exports(MAP OUTPUT): translates a version script for Apple's linker, which matches mangled names. It reads prefixes
+# such as `klamm_*` and `klamm::broker::Embedded::*`. A scope includes its type information, vtables and static variables.
 function(klamm_apple_exports map output)
-  file(STRINGS ${map} entries REGEX "^ +([A-Za-z0-9_]+|[A-Za-z0-9_:]+[*]);")
+  file(STRINGS ${map} entries REGEX "^ +[A-Za-z0-9_:]+[*];")
   set(patterns "")
   foreach(entry ${entries})
     string(REGEX MATCHALL "[A-Za-z0-9_]+" names ${entry})
@@ -31,7 +31,7 @@ function(klamm_apple_exports map output)
         string(APPEND patterns "__Z${kind}${scope}*\n")
       endforeach()
     else()
-      string(APPEND patterns "_${names}\n")
+      string(APPEND patterns "_${names}*\n")
     endif()
   endforeach()
   file(CONFIGURE OUTPUT ${output} CONTENT "${patterns}")

@@ -8,7 +8,6 @@ from conan.errors import ConanInvalidConfiguration
 from conan.tools.build import check_min_cppstd
 from conan.tools.cmake import CMake, CMakeDeps, CMakeToolchain, cmake_layout
 from conan.tools.files import copy, load, rename, rmdir
-from conan.tools.scm import Version
 
 SOURCES = ["CMakeLists.txt", "LICENSE", "libclient/*", "broker-ref/*", "tools/explore/*", "packaging/*"]
 # The versions and the files of each linked library.
@@ -25,7 +24,7 @@ LINKED = {
 
 class Klamm(ConanFile):
     name = "klamm"
-    description = "A native C++20 client for Apache Kafka, and a Kafka-compatible broker for tests"
+    description = "A native C++23 client for Apache Kafka, and a Kafka-compatible broker for tests"
     license = "Apache-2.0"
     topics = "kafka", "messaging", "testing"
     package_type = "library"
@@ -61,12 +60,10 @@ class Klamm(ConanFile):
         for name, (versions, _) in LINKED.items():
             self.requires(f"{name}/{versions}")
 
-        # A new release of Asio, Boost or fmt can break their renaming, so these stop at the newest that was tried.
+        # A new release of Asio or Boost can break their renaming, so these stop at the newest that was tried.
         self.requires_headers("asio/[>=1.27 <1.37]")
-        self.requires_headers("fmt/[>=9 <13]", header_only=True)
         self.requires_headers("libcurl/[>=7.78 <9]")
         self.requires_headers("nlohmann_json/[>=3.11 <4]")
-        self.requires_headers("tl-expected/[>=1 <2]")
         if self.options.broker:
             self.requires_headers("boost/[>=1.78 <1.93]", header_only=True)
             self.requires_headers("xxhash/[>=0.8 <1]")
@@ -74,12 +71,12 @@ class Klamm(ConanFile):
             self.requires_headers("krb5/[>=1.20 <2]")
 
     def build_requirements(self):
-        self.tool_requires("cmake/[>=3.25 <5]")
+        self.tool_requires("cmake/[>=4.4 <5]")
 
     def validate(self):
         if self.settings.os not in ("Linux", "Macos"):
             raise ConanInvalidConfiguration("Klamm supports only Linux and macOS")
-        check_min_cppstd(self, 20)
+        check_min_cppstd(self, 23)
 
     def generate(self):
         toolchain = CMakeToolchain(self)
@@ -125,8 +122,6 @@ class Klamm(ConanFile):
         if self.settings.os == "Linux":
             client.system_libs += ["dl", "m", "pthread"]
             client.sharedlinkflags = ["-Wl,-z,nodelete"]  # a name lookup's thread can outlive its client
-        if self.settings.compiler.libcxx == "libc++" and Version(self.settings.compiler.version) < 20:
-            client.cxxflags = ["-fexperimental-library"]  # for std::stop_token
 
         if self.options.broker:
             self.add_component("broker", "klamm_broker", ["client"])

@@ -1,9 +1,17 @@
-# The toolchain of `./dev stress package.toolchains.arm64`: Clang, the libraries that prepare.py unpacks, and qemu-user.
+# The toolchain of `./dev stress package.toolchains.arm64`: Clang, GCC's libraries from conda-forge, those that
+# prepare.py unpacks, and qemu-user.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
 cmake_path(SET CMAKE_SYSROOT NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build/peers/arm64)
+cmake_path(SET klamm_gcc NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build/env/arm64/lib)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_CXX_COMPILER clang++-22)
+set(CMAKE_LINKER_TYPE LLD)
+set(CMAKE_C_FLAGS_INIT --gcc-install-dir=${klamm_gcc}/gcc/aarch64-conda-linux-gnu/16.2.0)
+set(CMAKE_CXX_FLAGS_INIT ${CMAKE_C_FLAGS_INIT})
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-L${klamm_gcc} -Wl,-rpath,${klamm_gcc}")
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -cpu neoverse-n1 -L ${CMAKE_SYSROOT} -E KLAMM_TEST_EMULATED=1)
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

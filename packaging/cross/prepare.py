@@ -19,7 +19,6 @@ ENVIRONMENTS = ROOT / "build" / "env"
 MACOS_TOOLS = ENVIRONMENTS / "macos-tools"
 MACOS_TOOLCHAIN = ROOT / "packaging" / "cross" / "macos.cmake"
 HEADER_PACKAGES = "asio", "cli11", "libboost-headers", "nlohmann_json", "xxhash"
-THIRD_PARTY = "cjose;googletest;prometheus-cpp;protobuf;re2;snappy"
 
 
 def output_of(*command):
@@ -36,9 +35,7 @@ def unpack_arm64(packages):
         options = [f"--option={option}" for option in options]
         apt = ["apt-get", "-qq", *options]
         run(*apt, "update")
-        # The g++ in PATH may be one that Debian does not have.
-        gcc = re.search(r"\bg\+\+-(\d+)", output_of("apt-cache", *options, "depends", "g++"))[1]
-        run(*apt, "install", "--download-only", "--no-install-recommends", *packages, f"libstdc++-{gcc}-dev")
+        run(*apt, "install", "--download-only", "--no-install-recommends", *packages, "libc6-dev")
         for package in state.glob("archives/*.deb"):
             run("dpkg-deb", "--extract", package, root)
         shutil.rmtree(state)
@@ -60,21 +57,22 @@ def link(path, target):
 
 
 def add_system(sdk):
-    """Adds the C library of macOS 14. zig has its headers and the list of its symbols."""
+    """Adds the C library of macOS. zig has its headers and the list of its symbols."""
     zig = MACOS_TOOLS / "lib" / "zig" / "libc"
     link(sdk / "usr" / "include", zig / "include" / "any-macos-any")
     for name in "System", "c", "dl", "m", "pthread":
         link(sdk / "usr" / "lib" / f"lib{name}.tbd", zig / "darwin" / "libSystem.tbd")
-    (sdk / "SDKSettings.json").write_text(json.dumps({"Version": "14.0", "MaximumDeploymentTarget": "14.0.99"}))
+    settings = {"CanonicalName": "macosx26.0", "Version": "26.0", "MaximumDeploymentTarget": "26.0.99"}
+    (sdk / "SDKSettings.json").write_text(json.dumps(settings))
 
 
 def add_libcxx(sdk):
-    """Adds the libc++ of macOS 14, and makes the headers refuse what that system lacks, as Apple's do."""
+    """Adds libc++, and makes its headers refuse what macOS 26 lacks, as Apple's do."""
     library = sdk / "usr" / "lib" / "libc++.dylib"
-    shutil.copy(ENVIRONMENTS / "macos-libcxx" / "lib" / "libc++.dylib", library)
+    shutil.copy(ENVIRONMENTS / "macos" / "lib" / "libc++.dylib", library)
     run("llvm-install-name-tool", "-id", "/usr/lib/libc++.1.dylib", library)
     config = (MACOS_TOOLS / "include" / "c++" / "v1" / "__config_site").read_text()
-    config, count = re.subn("#define _LIBCPP_HAS_NO_VENDOR_AVAILABILITY_ANNOTATIONS", "", config)
+    config, count = re.subn("(?<=_LIBCPP_HAS_VENDOR_AVAILABILITY_ANNOTATIONS )0", "1", config)
     if count != 1:
         sys.exit("dev: cannot turn on the availability markup of this libc++")
     (sdk / "libcxx-config").mkdir()
@@ -94,15 +92,10 @@ def prepare_macos():
         for add in add_system, add_libcxx, add_header_libraries:
             add(sdk)
 
-    lists = b"".join((ENVIRONMENTS / name / "list.txt").read_bytes() for name in ("macos-tools", "macos-libcxx"))
-    fetch_once("macos-sdk", f"the SDK of macOS 14 ({zlib.crc32(lists):08x})", assemble)
+    lists = b"".join((ENVIRONMENTS / name / "list.txt").read_bytes() for name in ("macos-tools", "macos"))
+    fetch_once("macos-sdk", f"the SDK of macOS 26 ({zlib.crc32(lists):08x})", assemble)
     prefix = PEERS / "macos-libraries"
-    cache = prefix / "build" / "CMakeCache.txt"
-    if cache.exists() and str(MACOS_TOOLCHAIN) not in cache.read_text():  # CMake cannot change a tree's toolchain file
-        shutil.rmtree(prefix)
-    if not prefix.exists():
-        print(f"dev: building {THIRD_PARTY.replace(';', ', ')} for macOS", file=sys.stderr)
-    options = [f"-DLIBRARIES={THIRD_PARTY}", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"]
+    options = ["-DCMAKE_BUILD_TYPE=None", "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"]
     options += ["--toolchain", MACOS_TOOLCHAIN, "--install-prefix", prefix]
     output_of("cmake", "-S", ROOT / "packaging" / "third_party", "-B", prefix / "build", "-G", "Ninja", *options)
     run("ninja", "-C", prefix / "build", "--quiet")

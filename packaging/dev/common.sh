@@ -63,35 +63,26 @@ take_preset() {
   done
 }
 
-# needs_fixed_addresses PRESET: Clang 14's sanitizers fail with the address randomization of new kernels, so disable it where allowed.
-needs_fixed_addresses() { [[ $1 =~ ^(asan|tsan|fuzz)$ ]] && setarch -R true 2>/dev/null; }
-
-# in_preset PRESET COMMAND...
-in_preset() {
-  if needs_fixed_addresses "$1"; then setarch -R "${@:2}"; else "${@:2}"; fi
-}
-
 # update_tree TREE: fails if TREE must be configured first.
 update_tree() {
-  [[ -f $1/build.ninja && ! CMakePresets.json -nt $1/CMakeCache.txt ]] &&
-    python3 packaging/dev/unity.py update "$1" && ninja -C "$1" build.ninja
+  [[ -f $1/build.ninja && ! CMakePresets.json -nt $1/CMakeCache.txt ]] && ninja -C "$1" build.ninja
 }
 
 # configure PRESET: creates build/PRESET, or brings it up to date.
 configured=' '
 configure() {
-  local preset=$1 tree=build/$1 compiler=clang
+  local preset=$1 tree=build/$1 needs=()
   [[ $configured != *" $preset "* || ! -f $tree/build.ninja ]] || return 0
   case $preset in
-    debug | newest) enter_tree "$tree" ;;
-    release | mutants) enter_tree "$tree"; compiler=gcc ;;
+    debug) enter_tree "$tree"; needs=(clang) ;;
+    release | mutants) enter_tree "$tree" ;;
     asan | tsan | fuzz) install_packages clang sanitizers; enter_tree "$tree" ;;
     arm64) install_packages build clang ;;
     macos) ;;  # tests/package/toolchains/macos.sh provides its tools
     portable) use_portable_toolchain ;;
     *) die "there is no preset '$preset'; try debug, release, asan or tsan" ;;
   esac
-  update_tree "$tree" >/dev/null 2>&1 || configure_or_install "$preset" "$compiler"
+  update_tree "$tree" >/dev/null 2>&1 || configure_or_install "$preset" "${needs[@]}"
   # Editors get the commands of the tree that ./dev test uses, or of the first tree that has all parts.
   if [[ $preset == debug || ($preset == release && ! -d build/debug) ]] && [ "$tree/compile_commands.json" -nt compile_commands.json ]; then
     python3 packaging/dev/unity.py commands "$tree" >compile_commands.json
@@ -103,5 +94,5 @@ configure() {
 build() {
   configure "$1"
   local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1  # huge pages save a compiler 5 % of its time
-  [ $# -eq 1 ] || in_preset "$1" python3 packaging/dev/progress.py "building in build/$1" ninja -C "build/$1" -k "${max_failures:-1}" "${@:2}"
+  [ $# -eq 1 ] || python3 packaging/dev/progress.py "building in build/$1" ninja -C "build/$1" -k "${max_failures:-1}" "${@:2}"
 }

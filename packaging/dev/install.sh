@@ -3,29 +3,29 @@
 
 # debian_packages NEED: a test's NEEDS name these keys. COMMAND=PACKAGE is satisfied if the command exists.
 debian_packages() {
-  local java='javac=default-jdk-headless mvn=maven ca-certificates' pip='python3-venv ca-certificates'
-  local go='go=golang-go ca-certificates'
+  local pip='python3-venv ca-certificates'
   case $1 in
     build)
-      echo cmake=cmake ninja=ninja-build pkg-config=pkg-config python3=python3 ccache=ccache git=git libasio-dev libssl-dev \
-        libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
+      echo ninja=ninja-build pkg-config=pkg-config ccache=ccache git=git libasio-dev libssl-dev \
+        libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
         libgmock-dev nlohmann-json3-dev libboost-dev prometheus-cpp-dev libxxhash-dev \
         libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler \
         libsqlite3-dev librdkafka-dev python3-dev make=make ;;  # the user's own CMake project needs make
-    gcc) echo g++=g++ ;;
-    clang) echo clang++=clang ld.lld=lld g++=g++ ;;  # otherwise c++ is Clang, until something else installs g++
-    tidy) echo clang-tidy=clang-tidy ;;
+    clang) echo clang++-22=clang-22 ld.lld-22=lld-22 ;;
+    fmt) echo libfmt-dev ;;
+    tidy) echo clang-tidy-22=clang-tidy-22 ;;
     qemu) echo qemu-aarch64=qemu-user ;;
-    sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
-    kafka | olderkafka | streams | spring | junit | avro | oteljava) echo "python3=python3 $java" ;;
-    confluent | aiokafka | kafkapython | schemas | otelpython | conan) echo "$pip" ;;
+    sanitizers) echo llvm-22 libclang-rt-22-dev ;;  # without symbols, the suppressions match nothing
+    jre) echo java=default-jre-headless mvn=maven ca-certificates ;;  # enough for Apache Kafka, but not for the tests
+    # Debian's Java, Go and Node.js are too old for the peers, so klammtest/languages.py asks the user for them.
+    kafka | olderkafka | streams | spring | junit | avro | oteljava) ;;
+    go | franz | franzsr | kotel | kafkajs | vitest | platformatic | oidc) echo ca-certificates ;;
+    confluentgo) echo gcc=gcc ca-certificates ;;
+    confluent | aiokafka | kafkapython | schemas | otelpython | conan | plots) echo "$pip" ;;
     pytest | fastapi) echo "python3-dev $pip" ;;
     packers) echo "python3-dev $pip strip=binutils" ;;
-    linters) echo "python3=python3 $pip flake8=flake8 shellcheck=shellcheck" ;;
+    linters) echo "python3=python3 $pip shellcheck=shellcheck" ;;
     chromium) echo "chromium=chromium $pip" ;;
-    go | franz | franzsr | kotel) echo "$go" ;;
-    confluentgo) echo "$go gcc=gcc" ;;
-    kafkajs | vitest | platformatic | oidc) echo node=nodejs npm=npm ;;
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     proxies) echo microsocks=microsocks tinyproxy=tinyproxy-bin ;;
@@ -34,7 +34,6 @@ debian_packages() {
     headers) echo ca-certificates ;;
     benchmark) echo libbenchmark-dev ;;
     libuv) echo libuv1-dev ;;
-    plots) echo python3-matplotlib ;;
     fonts) echo fonts-inter fonts-jetbrains-mono ;;
     debugger) echo procps gdb=gdb-minimal ;;
     prometheus) echo promtool=prometheus curl=curl ;;
@@ -42,9 +41,9 @@ debian_packages() {
     *) die "no packages are listed for '$1'" ;;
   esac
 }
-homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
+homebrew_packages=(llvm cmake ninja pkgconf ccache python asio openssl@3 zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf librdkafka)
-downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs vitest platformatic oidc chromium linters headers oteljava otelpython kotel sphinx conan vcpkg '  # these also fetch programs into build/peers
+downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs vitest platformatic oidc chromium linters headers oteljava otelpython kotel sphinx conan vcpkg plots '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 
@@ -74,7 +73,7 @@ find_absent() {
 
 # apt_install PACKAGES...: as root, or through sudo if the user agrees. Fails if it may not, or if apt does.
 apt_install() {
-  local sudo=()
+  local sudo=() offered=() package
   has apt-get || return 1
   if [ "$(id -u)" -ne 0 ]; then
     has sudo && [ -t 0 ] || return 1
@@ -82,10 +81,14 @@ apt_install() {
   fi
   say "these Debian packages are not installed: $*"
   confirm "install them with ${sudo:+sudo }apt-get?" || return 1
-  "${sudo[@]}" apt-get update -qq || return 1
+  "${sudo[@]}" apt-get update -qq || true  # another program may be updating the lists
+  # A package that this distribution lacks would stop all others.
+  while read -r package; do offered+=("$package"); done < <(apt-cache pkgnames | grep -Fx "${@/#/-e}")
   say "installing"
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null || return 1
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=900 \
+    "${offered[@]}" >/dev/null || return 1
   rm -f build/*/build.ninja  # makes configure() search for the new packages
+  [ ${#offered[@]} -eq $# ]
 }
 
 # install_packages NEEDS...: installs what other commands than the build need, or prints how to.
@@ -107,12 +110,12 @@ fetch() {
 
 provide() { install_packages "$@"; fetch "$@"; }
 
-# install_build_packages COMPILER: installs the build's tools and libraries on the system. Fails if it has installed nothing.
+# install_build_packages [NEED]: installs the build's tools and libraries on the system, as far as it can.
 install_build_packages() {
   if [ "$(uname)" = Darwin ]; then
     has brew && confirm "run brew install ${homebrew_packages[*]}?" && brew install --quiet "${homebrew_packages[@]}" >&2
   else
-    find_absent build "$1"
+    find_absent build "$@"
     [ ${#absent[@]} -gt 0 ] && apt_install "${absent[@]}"
   fi
 }
@@ -128,7 +131,7 @@ use_conda() {
     LDFLAGS=-fuse-ld=lld "CMAKE_TOOLCHAIN_FILE=$PWD/packaging/conda/toolchain.cmake")
 }
 
-# use_portable_toolchain: prepares build/portable, with the libraries that conda-forge lacks or builds for a newer libstdc++.
+# use_portable_toolchain: prepares build/portable, with the libraries of packaging/third_party.
 use_portable_toolchain() {
   local tree=build/portable/third_party
   packaging/conda/create dist || exit
@@ -137,8 +140,7 @@ use_portable_toolchain() {
   unset CMAKE_PREFIX_PATH CFLAGS CXXFLAGS LDFLAGS CPATH CPLUS_INCLUDE_PATH LIBRARY_PATH LD_LIBRARY_PATH
   enter_tree build/portable
   cmake -S packaging/third_party -B $tree -G Ninja --log-level=WARNING --install-prefix "$PWD/$tree/prefix" \
-    --toolchain "$PWD/packaging/dist/toolchain.cmake" -DCMAKE_CXX_COMPILER_LAUNCHER=ccache \
-    -DLIBRARIES='cjose;prometheus-cpp;protobuf;re2;snappy' >/dev/null
+    --toolchain "$PWD/packaging/dist/toolchain.cmake" -DCMAKE_CXX_COMPILER_LAUNCHER=ccache >/dev/null
   python3 packaging/dev/progress.py "building in $tree" ninja -C $tree
 }
 
@@ -153,14 +155,20 @@ select_toolchain() {
   esac
   if [ "$(uname)" = Darwin ] && has brew; then  # macOS has an older Kerberos, so Homebrew keeps its own out of the search path
     toolchain_variables=("CMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH:+$CMAKE_PREFIX_PATH:}$(brew --prefix)/opt/krb5")
+    PATH=$(brew --prefix)/opt/llvm/bin:$PATH  # Apple's Clang is too old
+    toolchain_variables+=("CC=${CC:-clang}" "CXX=${CXX:-clang++}")
   fi
   [ "$(ulimit -n)" != 256 ] || ulimit -Sn 10240  # the default of macOS is too low for a cluster in one process
 }
 
-# uses_clang: Clang compiles the unoptimized tree in half of GCC's time. It must be able to link with this system's libstdc++.
-uses_clang() {
-  [[ $toolchain == system && -z ${CXX:-} ]] &&
-    printf '#include <chrono>\nint main() {}\n' | clang++ -std=c++20 -fuse-ld=lld -x c++ - -o /dev/null 2>/dev/null
+# uses_clang: Clang compiles the unoptimized tree in half of GCC's time.
+uses_clang() { [[ $toolchain == system && -z ${CXX:-} ]] && has clang++-22 && has ld.lld-22; }
+
+# old_tools: prints the tools that are missing or too old. apt has no newer ones than those that it has installed.
+old_tools() {
+  ${CXX:-g++} -E -x c++ - >/dev/null 2>&1 <<<$'#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif' || printf 'required\tGCC 16 or Clang 22\n'
+  cmake --list-presets >/dev/null 2>&1 || printf 'required\tCMake 4.4\n'
+  python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null || printf 'required\tPython 3.15\n'
 }
 
 # has_lost_toolchain_file TREE: CMake keeps the path of its first toolchain file, and fails if that file has moved.
@@ -173,29 +181,27 @@ has_lost_toolchain_file() {
 # run_cmake PRESET: configures build/PRESET. Returns 1 if a tool or a required library is missing or too old, and says which in
 # build/PRESET/missing.txt. Other errors end ./dev.
 run_cmake() {
-  local name=$1 tree=build/$1 compiler=${CXX:-c++} options=() tool
+  local name=$1 tree=build/$1 compiler=${CXX:-g++} options=()
   local fuzzing='-O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=vptr,function -fno-sanitize-recover=undefined -fno-omit-frame-pointer'
   case $1 in  # some trees are a preset with further options
-    debug) if uses_clang; then compiler=clang++ options=(-DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_{EXE,SHARED}_LINKER_FLAGS=-fuse-ld=lld); fi ;;
-    newest) name=debug options=(-DKLAMM_WERROR=ON -DKLAMM_UNITY_EDITS=OFF) ;;
-    mutants) name=release options=(-DKLAMM_MUTANTS=ON -DKLAMM_WERROR=OFF) ;;  # GCC 12 has a false -Warray-bounds there
-    fuzz) name=asan compiler=clang++ options=(-DKLAMM_LIBFUZZER=ON "-DCMAKE_CXX_FLAGS_DEBUG=$fuzzing") ;;
-    asan | tsan | macos) compiler=clang++ ;;
+    debug) if uses_clang; then compiler=clang++-22 options=(--toolchain "$PWD/packaging/dev/clang.cmake"); fi ;;
+    mutants) name=release options=(-DKLAMM_MUTANTS=ON) ;;
+    fuzz) name=asan compiler=clang++-22 options=(-DKLAMM_LIBFUZZER=ON "-DCMAKE_CXX_FLAGS_DEBUG=$fuzzing") ;;
+    asan | tsan | arm64) compiler=clang++-22 ;;
+    macos) compiler=clang++ ;;
   esac
   mkdir -p "$tree"
   rm -f "$tree/configure.log"
-  for tool in cmake ninja python3 "${compiler%% *}"; do
-    has "$tool" || printf 'required\t%s\n' "$tool"
-  done >"$tree/missing.txt"
-  if has cmake && ! cmake --list-presets >/dev/null 2>&1; then printf 'required\tCMake 3.25 or later\n' >>"$tree/missing.txt"; fi
+  { old_tools; has ninja || printf 'required\tNinja\n'; } >"$tree/missing.txt"
   [ ! -s "$tree/missing.txt" ] || return 1
-  # CMake keeps the compiler that it has found first.
+  # CMake keeps the compiler that it has found first, and the variables that a preset no longer sets.
   [ "$(cat "$tree/compiler.txt" 2>/dev/null || echo "$compiler")" = "$compiler" ] || options+=(--fresh)
-  if has_lost_toolchain_file "$tree"; then options+=(--fresh); fi
+  if has_lost_toolchain_file "$tree" || [ CMakePresets.json -nt "$tree/CMakeCache.txt" ]; then options+=(--fresh); fi
   echo "$compiler" >"$tree/compiler.txt"
   if has ccache; then options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
   say "configuring $tree"
-  if cmake --preset "$name" -B "$tree" -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$PWD/$tree/bin" "${options[@]}" >"$tree/configure.log" 2>&1; then
+  # CMake would take c++. If that is a script, ccache does not know it for GCC, and no other clone gets its precompiled header.
+  if CXX=${CXX:-g++} cmake --preset "$name" -B "$tree" -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$PWD/$tree/bin" "${options[@]}" >"$tree/configure.log" 2>&1; then
     touch "$tree/CMakeCache.txt" "$tree/build.ninja"
   elif grep -q ^required "$tree/missing.txt"; then
     return 1
@@ -208,12 +214,15 @@ run_cmake() {
 # missing_names TREE KIND: prints the required or the optional dependencies that the tree lacks.
 missing_names() { awk -F '\t' -v kind="$2" '$1 == kind { printf "%s%s", n++ ? ", " : "", $2 }' "$1/missing.txt"; }
 
-# configure_or_install PRESET COMPILER: CMake decides what is missing. That comes from the system's package manager where ./dev may
+# configure_or_install PRESET [NEED]: CMake decides what is missing. That comes from the system's package manager where ./dev may
 # use it, and otherwise from conda-forge. An optional library alone is no reason for the latter.
 configure_or_install() {
   local tree=build/$1 details=docs/guide/building.md
   if run_cmake "$1" && [ ! -s "$tree/missing.txt" ]; then return; fi
-  if [ "$toolchain" = system ] && install_build_packages "$2"; then run_cmake "$1" || true; fi
+  if [[ $toolchain == system && ($(uname) == Darwin || -z $(old_tools)) ]]; then
+    install_build_packages "${@:2}" || true
+    run_cmake "$1" || true
+  fi
   if [[ -n $(missing_names "$tree" required) && $toolchain == system && -z ${KLAMM_ENV:-} && $(uname) == Linux ]]; then
     say "this system lacks $(missing_names "$tree" required)"
     use_conda dev

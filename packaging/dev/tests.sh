@@ -23,7 +23,7 @@ run_tests() {
   wait "$fetching" || { cat build/peers.log >&2; die "could not fetch the programs that the tests need: ${needs[*]}"; }
   export KLAMM_SHORT_LIVED_KAFKA=1  # JVM options for a quick start
   rm -rf build/stuck
-  in_preset "$preset" python3 packaging/dev/suites.py run "$tree" "$selector" "$preset" || failed=$?
+  python3 packaging/dev/suites.py run "$tree" "$selector" "$preset" || failed=$?
   if [ -d build/stuck ]; then say "some commands took far too long:"; cat build/stuck/*.txt >&2; fi
   [ "$selector" != quick ] || echo "./dev test all adds the simulations, Apache Kafka, other clients, packages, guides and mutants (over an hour)."
   exit "$failed"
@@ -68,6 +68,5 @@ run_long_form() {
     provide "${needs[@]}"
     build "$preset" "${targets[@]}"
   fi
-  if needs_fixed_addresses "$preset"; then command=(setarch -R "${command[@]}"); fi
   exec "${command[@]}" "$@"
 }

@@ -14,14 +14,18 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 CONDA = ROOT / "build" / "env" / "dist"
 VENDOR = ROOT / "tools" / "ui" / "web" / "vendor"
 # The licences of packaging/third_party, in SPDX's terms. Conda's packages state their own.
-STATIC_LICENCES = {"prometheus-cpp": "MIT", "protobuf": "BSD-3-Clause", "re2": "BSD-3-Clause", "snappy": "BSD-3-Clause"}
+STATIC_LICENCES = {
+    "abseil": "Apache-2.0",
+    "prometheus-cpp": "MIT",
+    "re2": "BSD-3-Clause",
+    "snappy": "BSD-3-Clause",
+}
 # The National Vulnerability Database has no package URLs. Without these names, scanners would miss its advisories.
 CPE_NAMES = {
-    "fmt": "fmt:fmt",
     "libboost-headers": "boost:boost",
+    "libprotobuf-static": "google:protobuf",
     "lz4-c": "lz4_project:lz4",
     "openssl": "openssl:openssl",
-    "protobuf": "google:protobuf",
     "snappy": "google:snappy",
     "zlib": "zlib:zlib",
     "zstd": "facebook:zstandard",
@@ -62,8 +66,7 @@ def native_libraries(tree):
         if not library.licence_path.is_dir():
             sys.exit(f"conda's cache no longer has the licence of {library.name}; delete {CONDA} and try again")
         yield library
-    # This is the compiler's static library. The package libstdcxx is a newer one, for the environment's own programs.
-    runtime = conda_library("libstdcxx-devel_*")
+    runtime = conda_library("libstdcxx-devel_*")  # has the static library
     yield dataclasses.replace(runtime, name="libstdc++", licence_path=CONDA / "share" / "licenses" / "libstdc++")
     for folder in sorted((tree / "third_party" / "prefix" / "share" / "licenses").iterdir()):
         name, _, version = folder.name.rpartition("-")

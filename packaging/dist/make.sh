@@ -23,7 +23,7 @@ if [ "$(uname)" = Darwin ]; then
   [ ! -s build/release/missing.txt ] || die "a package must have all features; install $(missing_names build/release optional)"
   exec packaging/dist/make_macos build/release build/dist
 fi
-[ -x build/portable/bin/klamm ] || say "the first run compiles Klamm and some libraries: about 20 minutes on two cores"
+[ -x build/portable/bin/klamm ] || say "the first run compiles Klamm and some libraries: about 30 minutes on two cores"
 build portable installed klamm-python
 python3 -m pip install -q --disable-pip-version-check --root-user-action ignore -r packaging/dist/requirements.txt
 python3 packaging/dist/make_dist.py build/portable build/dist

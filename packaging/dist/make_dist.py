@@ -23,7 +23,6 @@ from bundled import CONDA, ROOT
 
 TOOLS = pathlib.Path(sys.executable).parent
 PROGRAMS = ["bin/klamm", "bin/klamm-broker"]
-C_LIBRARY = "lib/libklamm-c.so.1"
 EXTENSION = "_native.abi3.so"
 GENERATED = ["_c.py", "_constants.py"]
 SBOM = "klamm.cdx.json"
@@ -146,7 +145,7 @@ def platform_tag(tree, wheel):
 
 
 def make_wheel(tree, top, package, info):
-    work, files = top.parent, [top / name for name in (*PROGRAMS, C_LIBRARY)]
+    work, files = top.parent, [*(top / name for name in PROGRAMS), top / "lib" / (top / "lib/libklamm-c.so").readlink()]
     files += [top / "lib" / name for name in libraries_of(files) if name.startswith("libklamm-")]
     for path in files:
         (package / path.parent.name).mkdir(exist_ok=True)
@@ -156,7 +155,7 @@ def make_wheel(tree, top, package, info):
     run(TOOLS / "wheel", "pack", "--dest-dir", work, info.parent)
     (wheel,) = work.glob("*.whl")
     tag = platform_tag(tree, wheel)
-    run(TOOLS / "abi3audit", "--strict", "--assume-minimum-abi3", "3.11", package / EXTENSION)
+    run(TOOLS / "abi3audit", "--strict", "--assume-minimum-abi3", "3.15", package / EXTENSION)
     return work / run(TOOLS / "wheel", "tags", "--platform-tag", tag, wheel).strip()
 
 

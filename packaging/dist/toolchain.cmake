@@ -18,11 +18,11 @@ set(ENV{PKG_CONFIG_LIBDIR} "${klamm_conda}/lib/pkgconfig")
 set(ENV{PKG_CONFIG_PATH} "")
 
 # Before glibc 2.34, threads are a library of their own. All sources get the option, so that they share precompiled headers.
-# The libraries of packaging/third_party need the hardening too, which klamm_hardening.cmake gives only to Klamm.
+# The libraries of packaging/third_party need the hardening too, which klamm_layer.cmake gives only to Klamm.
 set(CMAKE_C_FLAGS_INIT "-pthread -fstack-protector-strong -D_FORTIFY_SOURCE=2 \"-ffile-prefix-map=${klamm_root}=\"")
 set(CMAKE_CXX_FLAGS_INIT "${CMAKE_C_FLAGS_INIT}")
 
-# The environment also has a newer libstdc++ for its own programs, which the linker would find before the compiler's.
-set(CMAKE_SHARED_LINKER_FLAGS_INIT "\"-L${klamm_conda}/${klamm_machine}/lib\"")
-set(CMAKE_MODULE_LINKER_FLAGS_INIT "${CMAKE_SHARED_LINKER_FLAGS_INIT}")
-set(CMAKE_EXE_LINKER_FLAGS_INIT "${CMAKE_SHARED_LINKER_FLAGS_INIT} -static-libstdc++ -Wl,--exclude-libs,ALL")
+# The programs carry libstdc++. std::format needs functions that old systems' libgcc_s lacks, and -lgcc takes just those from the
+# static library. With -static-libgcc, pthread_cancel() would abort.
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-static-libstdc++ -Wl,--exclude-libs,ALL")
+set(CMAKE_CXX_STANDARD_LIBRARIES_INIT -lgcc)

@@ -1,6 +1,6 @@
 # The native files that `pip install .` adds to the Python package. They use the system's shared libraries.
 if(NOT TARGET klamm-python)
-  message(FATAL_ERROR "Klamm cannot find Python's headers. On Debian, install them with:\n  sudo apt-get install python3-dev\n")
+  message(FATAL_ERROR "Klamm cannot find the headers of Python 3.15 or later.")
 endif()
 set_property(TARGET klamm-c PROPERTY VERSION)  # a wheel cannot hold links
 if(APPLE)

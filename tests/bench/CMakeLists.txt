@@ -23,14 +23,10 @@ klamm_test(bench.micro LONG "the codecs; takes Google Benchmark's options"
 klamm_test(bench.harness TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 
 # A short run that checks the harness and every peer. It asserts nothing about timing.
-# Prefer Debian's Python, which can import Debian's matplotlib.
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
-  find_program(KLAMM_BENCH_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  if(NOT KLAMM_BENCH_PYTHON)
-    set(KLAMM_BENCH_PYTHON ${Python3_EXECUTABLE})
-  endif()
+  set(plotting_python ${PROJECT_SOURCE_DIR}/build/peers/plots/bin/python3 -B)
   klamm_test(bench.quick TIER bench TARGETS programs bench_programs NEEDS kafka confluent franz namespaces benchmark plots TIMEOUT 900
-             COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+             COMMAND ${plotting_python} ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   klamm_test(bench.pairs LONG "this build's client or broker against an older build's"
              TARGETS programs bench-klamm COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/pairs.py)
   klamm_test(bench.replication LONG "three nodes, compared with Apache Kafka"
@@ -42,7 +38,7 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
   klamm_test(bench.incidents TIER bench TARGETS klamm-python NEEDS kafka confluent TIMEOUT 1200 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py --quick)
   klamm_test(bench.incidents LONG "crashes, restarts and network faults, compared with librdkafka and Java"
-             TARGETS klamm-python NEEDS kafka confluent plots COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py)
+             TARGETS klamm-python NEEDS kafka confluent plots COMMAND ${plotting_python} ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py)
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.python LONG "the Python client, compared with confluent-kafka"

@@ -5,7 +5,6 @@ With CASE or --client, measures only those cells and keeps the others.
 """
 
 import collections
-import functools
 import os
 import pathlib
 import sys
@@ -36,7 +35,7 @@ def add_round_options(parser, rounds, minutes):
 
 
 def arguments():
-    parser = Parser("", __doc__, "--quick", "--busy-ok", "--bin", "--old", example="'keys/*' latency --client Klamm")
+    parser = Parser("", __doc__, "--quick", "--busy-ok", "--bin", example="'keys/*' latency --client Klamm")
     add_round_options(parser, rounds=5, minutes=35)
     parser.add_filter("--client", cases.CLIENTS)
     add = parser.add_argument
@@ -45,8 +44,6 @@ def arguments():
     add("--report", action="store_true", help="measure nothing: write the page and plots from results.json")
     add("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
     options = parser.start()
-    if options.old and not (options.old / "klamm-broker").exists():
-        parser.error(f"{options.old} has no program named klamm-broker")
     if options.quick:
         options.rounds, options.seconds, options.busy_ok = 1, 0.1, True
         options.out = QUICK_OUT if options.out == DOCS else options.out
@@ -147,10 +144,8 @@ def measure_available(selected, results, options):
         for case in selected
         if case.broker not in cases.KAFKAS or cases.JAVA not in absent
     }
-    if options.old and cells.get(cases.START):
-        cells[cases.START].insert(1, cases.OLD_BROKER)
     found = [client for client in every if not client.absent]
-    errors = measure(cells, found, results, options, functools.partial(Runner, old_folder=options.old))
+    errors = measure(cells, found, results, options)
     return errors + (list(absent.values()) if os.environ.get("CI") else [])
 
 
@@ -173,7 +168,8 @@ def main():
     finally:
         if results.cells:
             report.write(results, options.out)
-            print(report.everyday_goal_table(results), report.goal_table(results), report.link_table(results), sep="\n")
+            for table in (report.everyday_goal_table, report.goal_table, report.link_goal_table):
+                print(table(results))
 
 
 if __name__ == "__main__":

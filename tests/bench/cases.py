@@ -15,7 +15,6 @@ FAR_TUNED_KAFKA = "Apache Kafka on a long link, with socket buffers of -1"
 KAFKAS = (KAFKA, FAR_KAFKA, FAR_TUNED_KAFKA)
 BARE_TCP = "one TCP connection"
 ONE_BROKER, THREE_BROKERS = "one klamm-broker with metrics", "three klamm-brokers with metrics"
-OLD_BROKER = "older klamm-broker"  # takes part in START if --old is given
 LATENCY_RATE = 10_000  # records per second
 
 
@@ -126,13 +125,13 @@ LINK_BROKERS = {  # the prefix of the cases' names, and a title
     FAR_KAFKA: ("link/kafka", f"{KAFKA} with its default buffers"),
 }
 LONG_LINKS = [(20, 1), (20, 12), (100, 12)]  # the round trip, and the partitions
-LINK_TABLE = {
-    (broker, load): [over_link(load, *shape, broker) for shape in LONG_LINKS]
+LINK_ROWS = [  # the cases with a goal against librdkafka's defaults
+    over_link(load, *shape, broker)
     for broker in LINK_BROKERS
     for load in ("produce", "acks1", "consume")
     if (broker, load) != (FAR_KAFKA, "acks1")
-}
-LINK_ROWS = sum(LINK_TABLE.values(), [])  # the cases with a goal against librdkafka's defaults
+    for shape in LONG_LINKS
+]
 TCP_LIMITS = [bare_tcp(millis, from_start) for millis in LINK_MEGABYTES for from_start in (False, True)]
 
 LARGE = with_keys(1000, 1)

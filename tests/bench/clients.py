@@ -19,7 +19,7 @@ def java_classes(source):
     target = JAVA_CLASSES / f"{source.stem}.class"
     if not target.exists() or target.stat().st_mtime <= source.stat().st_mtime:
         JAVA_CLASSES.mkdir(parents=True, exist_ok=True)
-        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", kafka.LIBS / "*", "-d", JAVA_CLASSES, source)
+        run("javac", "-J-XX:TieredStopAtLevel=1", "-cp", kafka.LIBS / "*", "-d", JAVA_CLASSES, source)
     return JAVA_CLASSES
 
 

@@ -8,7 +8,7 @@ EQUAL = 1.15  # two figures count as equal up to this ratio
 LEAD, MAX_MEMORY_MB, MAX_IDLE_COST = 2, 64, 2
 COMPARED = ("rate", "requests", "cpu_ns", "cpu_us", "memory_mb", "p50_us", "p99_us", "start_ms")
 CPU_SHARE, CPU_SHARE_NO_LINGER, MAX_PARTITIONS_COST = 1 / 2, 2 / 3, 1.5
-BROKER_LIMITS, BROKER_SHARE = {"start_ms": 10, "memory_mb": 10}, 0.7
+BROKER_LIMITS = {"start_ms": 10, "memory_mb": 10}
 MET, MISSED, SLOWER = "met", "**missed**", "**slower**"
 
 # Klamm's `field` in `case`, divided by that of `other` in `other_case`, must be at most `bound`; a rate at least that.
@@ -91,6 +91,5 @@ def judge(results, comparison):
 
 
 def light_broker(results, field):
-    """The figure must be within its limit. On a slower machine, a share of an older build's is enough."""
-    ours, old = (results.median(cases.START, broker, field) for broker in (cases.BROKER, cases.OLD_BROKER))
-    return "" if ours is None else verdict(ours <= max(BROKER_LIMITS[field], BROKER_SHARE * (old or 0)) * EQUAL)
+    ours = results.median(cases.START, cases.BROKER, field)
+    return "" if ours is None else verdict(ours <= BROKER_LIMITS[field] * EQUAL)

@@ -22,7 +22,6 @@ SHARED_OPTIONS = {
     "--quick": {"action": "store_true", "help": "check the harness with a short run; implies --busy-ok"},
     "--busy-ok": {"action": "store_true", "help": "measure even if the machine is busy"},
     "--bin": {"default": ROOT / "build" / "release" / "bin", "type": pathlib.Path, "help": "folder of our programs"},
-    "--old": {"type": pathlib.Path, "metavar": "FOLDER", "help": "also measure the start of an older klamm-broker"},
 }
 
 
@@ -50,7 +49,7 @@ class Parser(argparse.ArgumentParser):
     def __init__(self, name, description, *shared, example):
         super().__init__(f"./dev bench {name}".strip(), description=description)
         self.epilog, self.formatter_class = f"example: {self.prog} {example}", argparse.RawDescriptionHelpFormatter
-        self.set_defaults(quick=False, case=None, client=None, old=None)
+        self.set_defaults(quick=False, case=None, client=None)
         for flag in shared:
             self.add_argument(flag, **SHARED_OPTIONS[flag])
 

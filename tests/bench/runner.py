@@ -61,8 +61,7 @@ def durations(case, client):
 class Runner:
     """Owns the brokers, and the topic that the samples of one case share. Threading: one thread."""
 
-    def __init__(self, bin_folder, found, seconds, old_folder=None):
-        self.old_folder = old_folder
+    def __init__(self, bin_folder, found, seconds):
         self.bin, self.clients, self.seconds = bin_folder, {client.name: client for client in found}, seconds
         self.max_bytes = int(MAX_BYTES * min(1, seconds))
         self.brokers, self.warm = Brokers(bin_folder), machine.WarmMemory(self.max_bytes * 5 // 4)
@@ -70,8 +69,7 @@ class Runner:
 
     def sample(self, case, subject):
         if case == cases.START:
-            name, folder = (cases.BROKER, self.old_folder) if subject == cases.OLD_BROKER else (subject, self.bin)
-            return startup.start(name, folder, self.warm, self.seconds)
+            return startup.start(subject, self.bin, self.warm, self.seconds)
         if case == cases.IDLE:
             return startup.idle_partitions(self.bin, self.seconds)
         if subject == cases.BARE_TCP:

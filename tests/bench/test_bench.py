@@ -101,13 +101,12 @@ class Figures(WithResults):
 
     def test_a_long_link_is_compared_with_librdkafkas_defaults_and_with_bare_tcp(self):
         self.results.add(cases.bare_tcp(20), cases.BARE_TCP, {"rate": 190_000})
-        for case, rate in zip(cases.LINK_TABLE[cases.FAR_BROKER, "acks1"], (88_000, 86_000)):
+        for partitions, rate in ((1, 88_000), (12, 86_000)):
+            case = cases.over_link("acks1", 20, partitions)
             self.results.add(case, OURS, {"rate": rate})
             self.results.add(case, cases.LIBRDKAFKA_DEFAULTS, {"rate": 100_000})
         for row in (f"| 190 MB/s | 88.0 MB/s | 100 MB/s | 0.88× | {MET} |", f"| 0.86× | {MISSED} |"):
             self.assertIn(row, report.link_goal_table(self.results))
-        for row in ("| 190 | 190 |  |", "| 88.0 / 100 | 86.0 / **100** |  |"):
-            self.assertIn(row, report.link_table(self.results))
 
     def test_without_root_the_long_links_are_skipped_and_the_page_says_so(self):
         fake = mock.Mock(sample=mock.Mock(return_value={"rate": 1}))
@@ -143,8 +142,7 @@ class Figures(WithResults):
 
     def test_the_readme_and_the_page_show_the_recorded_figures(self):
         recorded = Results(program.DOCS / "results.json")
-        for path, excerpt in report.EXCERPTS.items():
-            self.assertEqual(report.EXCERPT.search(path.read_text())[0], excerpt(recorded))
+        self.assertEqual(report.EXCERPT.search(report.README.read_text())[0], report.summary(recorded))
         self.assertEqual((program.DOCS / "figures.md").read_text(), report.figures(recorded))
 
     def test_only_a_full_run_replaces_its_section_of_a_page(self):
@@ -208,14 +206,12 @@ class Everyday(WithResults):
         self.results.add(cases.STRINGS, LIBRDKAFKA, {"rate": 100})
         self.assertEqual([self.verdicts(cases.STRINGS, "rate", ours) for ours in (175, 173)], [[MET], [MISSED]])
 
-    def test_the_broker_must_be_within_its_limit_or_70_percent_of_an_older_build(self):
-        for ours, old, verdict in [(11, None, MET), (12, None, MISSED), (11, 5, MET), (16, 20, MET), (17, 20, MISSED)]:
+    def test_the_broker_must_be_within_its_limit(self):
+        for ours, verdict in [(11, MET), (12, MISSED)]:
             self.results = Results()
             self.results.begin(RUN)
             self.results.add(cases.START, cases.BROKER, {"start_ms": ours})
-            if old:
-                self.results.add(cases.START, cases.OLD_BROKER, {"start_ms": old})
-            self.assertEqual(goals.light_broker(self.results, "start_ms"), verdict, (ours, old))
+            self.assertEqual(goals.light_broker(self.results, "start_ms"), verdict, ours)
 
     def test_a_goal_without_figures_is_not_shown_as_met(self):
         self.results.add(cases.RATES[1], OURS, {"requests": 1, "cpu_us": 1, "p50_us": 1})

@@ -3,9 +3,6 @@
 //     klamm-config-tables DIRECTORY            writes them
 //     klamm-config-tables --check DIRECTORY    lists outdated tables and exits with 1 if there are any
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -14,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "base/read_file.h"
 #include "base/text.h"
 #include "client/config/config_table.h"
@@ -67,7 +65,7 @@ std::string clientPage(const std::string& what, ClientKind kind, const std::stri
                      head({"key", "type", "default", "allowed", "importance", "meaning"});
   for (const client::ConfigRow& key : client::configRows()) {
     if ((key.clients & static_cast<unsigned>(kind)) == 0) continue;
-    text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
+    text += row({formatted("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
                  kImportances[static_cast<std::size_t>(key.importance)], escaped(std::string(key.doc))});
   }
   return text;
@@ -91,7 +89,7 @@ std::string brokerPage() {
            "The change column says whether and how a key can be updated while the broker runs.") +
       head({"key", "type", "default", "allowed", "effect", "change", "meaning"});
   for (const auto& key : broker::config::brokerRows()) {
-    text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
+    text += row({formatted("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
                  actsText(key), kUpdates[static_cast<std::size_t>(key.update)], escaped(std::string(key.doc))});
   }
   return text;
@@ -101,8 +99,8 @@ std::string overridesTable(std::span<const broker::config::ConfigRow> keys) {
   std::string text = head({"key", "type", "default", "allowed", "effect", "broker key", "meaning"});
   for (const auto& key : keys) {
     const auto* synonym = key.defaultValue == nullptr ? broker::config::findBrokerRow(key.synonym) : nullptr;
-    text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(synonym != nullptr ? *synonym : key),
-                 escaped(allowedText(key)), actsText(key), key.synonym.empty() ? "" : fmt::format("`{}`", key.synonym),
+    text += row({formatted("`{}`", key.name), typeName(key.type), defaultText(synonym != nullptr ? *synonym : key),
+                 escaped(allowedText(key)), actsText(key), key.synonym.empty() ? "" : formatted("`{}`", key.synonym),
                  escaped(std::string(key.doc))});
   }
   return text;
@@ -134,7 +132,7 @@ std::string serdesPage() {
   const auto table = [](std::span<const ConfigSpec> keys) {
     std::string text = head({"key", "type", "default", "allowed", "meaning"});
     for (const ConfigSpec& key : keys) {
-      text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
+      text += row({formatted("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
                    escaped(std::string(key.doc))});
     }
     return text;
@@ -157,7 +155,7 @@ std::string serdesPage() {
          table(client::serializerKeys());
 }
 
-std::string codeList(std::string_view list) { return fmt::format("`{}`", fmt::join(splitList(list), "`, `")); }
+std::string codeList(std::string_view list) { return formatted("`{}`", joinedWith(splitList(list), "`, `")); }
 
 std::string actionText(const client::ForeignKey& key) {
   using enum client::KeyAction;
@@ -176,7 +174,7 @@ std::string notesText(const client::ForeignKey& key) {
   if (!key.advice.empty()) notes.emplace_back(key.advice);
   for (std::string pair : splitList(key.spellings))
     notes.push_back(codeList(pair.replace(pair.find('='), 1, "` becomes `")));
-  return fmt::format("{}", fmt::join(notes, "; "));
+  return joinedWith(notes, "; ");
 }
 
 std::string librdkafkaPage() {
@@ -203,13 +201,13 @@ std::string librdkafkaPage() {
 }
 
 std::map<std::string, std::string> allPages() {
-  const std::string how =
+  constexpr std::string_view how =
       "Klamm accepts the keys of Kafka 4.4's {}. Set them in a `klamm::Config` or load them from a `.properties` "
       "file.\n"
       "Keys for features that Klamm lacks are recognized too, so that Java and C++ clients can share one file.";
-  return {{"producer.md", clientPage("producer", ClientKind::Producer, fmt::format(fmt::runtime(how), "producer"))},
-          {"consumer.md", clientPage("consumer", ClientKind::Consumer, fmt::format(fmt::runtime(how), "consumer"))},
-          {"admin.md", clientPage("admin client", ClientKind::Admin, fmt::format(fmt::runtime(how), "admin client"))},
+  return {{"producer.md", clientPage("producer", ClientKind::Producer, formatted(how, "producer"))},
+          {"consumer.md", clientPage("consumer", ClientKind::Consumer, formatted(how, "consumer"))},
+          {"admin.md", clientPage("admin client", ClientKind::Admin, formatted(how, "admin client"))},
           {"serdes.md", serdesPage()},
           {"broker.md", brokerPage()},
           {"topic.md", topicPage()},

@@ -1,6 +1,5 @@
 // Checks the tables in docs/formats.md against the encoders that the client and the broker use.
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -8,6 +7,7 @@
 #include <map>
 #include <sstream>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "consumer/group/consumer_protocol.h"
 #include "coordinator/group/common/group_records.h"
@@ -77,7 +77,7 @@ std::optional<std::string> decodedValue(const Row& row) {
   const Buffer bytes = fromHex(row.hex);
   ByteReader reader(bytes.view());
   const auto number = [&](auto value) { return reader.remaining() == 0 ? std::to_string(value) : "surplus bytes"; };
-  const auto rest = [&] { return fmt::format("\"{}\"", bytes.text().substr(reader.position())); };
+  const auto rest = [&] { return formatted("\"{}\"", bytes.text().substr(reader.position())); };
   if (row.type == "uint32" || row.type == "bytes") return std::nullopt;
   if (row.type == "int8") return number(reader.read<std::int8_t>().value());
   if (row.type == "int16") return number(reader.read<std::int16_t>().value());

@@ -163,11 +163,9 @@ class Page:
     def run_go(self, block):
         for name in ("go.mod", "go.sum"):
             shutil.copy(peers.SOURCES / "franz" / name, self.folder)
-        go, environment = peers.go_command()
         # The page has its own HOME, where Go would fetch and compile everything again.
-        names = "GOROOT", "GOCACHE", "GOMODCACHE", "GOENV", "CGO_ENABLED"
-        self.environment |= json.loads(run(go, "env", "-json", *names, env=environment, cwd=self.folder).stdout)
-        self.environment["PATH"] = f"{self.environment['GOROOT']}/bin:{self.environment['PATH']}"
+        self.environment |= json.loads(run("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOENV").stdout)
+        self.environment["CGO_ENABLED"] = "0"  # as for the peers, whose compiled packages are in that cache
         self.run_properties(block)
 
     def command(self, block, command):

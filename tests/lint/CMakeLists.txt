@@ -4,6 +4,7 @@ klamm_test(lint.layout TIER quick SINGLE_THREADED COMMAND ${python} ${here}/chec
 klamm_test(lint.config_keys TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_config_keys.py)
 klamm_test(lint.documents TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_documents.py)
 klamm_test(lint.tiers TIER quick COMMAND ${python} ${PROJECT_SOURCE_DIR}/packaging/dev/suites.py check ${CMAKE_BINARY_DIR})
+klamm_test(lint.types TIER full NEEDS linters COMMAND ${python} ${here}/check_types.py)
 if(CMAKE_EXPORT_COMPILE_COMMANDS AND KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
   klamm_test(lint.style TIER full NEEDS linters benchmark COMMAND ${python} ${here}/check_style.py ${CMAKE_BINARY_DIR})
 endif()

@@ -198,8 +198,6 @@ def check_unit_tests(layers):
 
 def check_test_includes():
     for path in sorted([*(ROOT / "tests").rglob("*.h"), *(ROOT / "tests").rglob("*.cc")]):
-        if "fmt::join" in path.read_text() and "fmt/ranges.h" not in standard_headers.headers_of(path):
-            yield f"{path.relative_to(ROOT)}: uses fmt::join without <fmt/ranges.h>"
         if not path.is_relative_to(ROOT / "tests" / "unit"):
             for header in re.findall(r'^#include "((?:\.\./)*unit/.+)"', path.read_text(), re.M):
                 yield f"{path.relative_to(ROOT)}: includes {header}; move shared helpers to tests/support"

@@ -11,25 +11,9 @@ import subprocess
 import sys
 
 from klammtest import peers
+from sources import ROOT, files, output_of, scripts
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINE_LIMIT = int(re.search(r"ColumnLimit: (\d+)", (ROOT / ".clang-format").read_text())[1])
-
-
-def output_of(*command):
-    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
-
-
-def files(*patterns):
-    listed = output_of("git", "ls-files", "--cached", "--others", "--exclude-standard", *patterns).splitlines()
-    return [path for path in listed if (ROOT / path).exists()]
-
-
-def scripts(suffix, interpreter):
-    """Lists the files with this suffix, and those without a suffix whose first line names the interpreter."""
-    first_line = re.compile(rb"#!.*%b\n" % interpreter.encode())
-    bare = [path for path in files() if not pathlib.Path(path).suffix]
-    return files(f"*{suffix}") + [path for path in bare if first_line.match((ROOT / path).read_bytes())]
 
 
 def complaints(*command):
@@ -69,7 +53,7 @@ def main():
         *long_lines(cpp),
         *unbuilt(files("*.cc"), pathlib.Path(sys.argv[1]).resolve()),
         *complaints(peers.black(), "--check", *python),
-        *complaints("flake8", *python),
+        *complaints(peers.flake8(), *python),
         *complaints("shellcheck", "--format=gcc", "--external-sources", *shell),
     ]
     print(

@@ -1,4 +1,4 @@
-"""Finds uses of the standard library and fmt whose header is not included, directly or through our headers.
+"""Finds uses of the standard library whose header is not included, directly or through our headers.
 
 Compilers miss these. Most builds use precompiled headers, and standard headers include each other differently in each
 implementation.
@@ -15,15 +15,15 @@ USES = {
     r"(min|max|minmax)_element|unique|binary_search|mismatch|search|partition)\(",
     "array": r"std::array\b",
     "atomic": r"std::atomic\b",
-    "bit": r"std::(countl_zero|countr_zero|popcount|bit_width|bit_ceil|bit_cast|endian)\b",
+    "bit": r"std::(countl_zero|countr_zero|popcount|bit_width|bit_ceil|bit_cast|byteswap|endian)\b",
     "charconv": r"std::(to|from)_chars\b",
     "chrono": r"std::chrono\b",
     "condition_variable": r"std::condition_variable\b",
     "cstdint": r"std::u?int(8|16|32|64)_t\b",
     "cstring": r"std::(memcpy|memcmp|memset|memchr|memmove|strlen|strcmp)\b",
     "deque": r"std::deque\b",
-    "fmt/format.h": r"\bfmt::format\b",
-    "fmt/ranges.h": r"\bfmt::join\b",  # fmt/format.h has it only before fmt 11
+    "expected": r"std::(un)?expected\b",
+    "format": r"std::(format|format_string|make_format_args)\b",
     "functional": r"std::(function|hash|less|greater)\b",
     "limits": r"std::numeric_limits\b",
     "map": r"std::(multi)?map\b",
@@ -37,7 +37,6 @@ USES = {
     "string": r"std::(string|to_string)\b",
     "string_view": r"std::string_view\b",
     "thread": r"std::(thread|this_thread)\b",
-    "tl/expected.hpp": r"\btl::(un)?expected\b",
     "tuple": r"std::(tuple|tie|make_tuple|apply)\b",
     "unordered_map": r"std::unordered_map\b",
     "unordered_set": r"std::unordered_set\b",

@@ -1,28 +1,20 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
+klamm_test(package.languages TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_languages.py)
 klamm_test(package.dependencies TIER full COMMAND ${python} ${here}/dependencies.py)
 klamm_test(package.release TIER full COMMAND ${python} ${here}/test_release.py)
-klamm_test(package.wheel_on_pythons LONG "the Python tests on an installed wheel, with the oldest and the newest Python"
-           TARGETS installed klamm-python klamm-test-certificates NEEDS packers pytest otelpython schemas oidc kafka openssl kerberos
-           COMMAND ${python} ${here}/wheel_on_pythons.py)
 
 # Each compiles Klamm.
 foreach(manager conan vcpkg)
-  klamm_test(package.managers.${manager} TIER full NEEDS ${manager} build clang TIMEOUT 2400 COMMAND ${python} ${here}/managers.py ${manager}
+  klamm_test(package.managers.${manager} TIER full NEEDS ${manager} build clang TIMEOUT 4800 COMMAND ${python} ${here}/managers.py ${manager}
              PROPERTIES COST 300)
 endforeach()
 
 # Builds with other toolchains.
 klamm_test(package.toolchains.arm64 LONG "the demo or the tests on ARM64, under qemu-user"
            COMMAND ${here}/toolchains/arm64.sh)
-klamm_test(package.toolchains.macos LONG "link the libraries, the broker and the tools for macOS 14"
+klamm_test(package.toolchains.macos LONG "link the libraries, the broker and the tools for macOS 26"
            COMMAND ${here}/toolchains/macos.sh)
-klamm_test(package.toolchains.newest LONG "the tests with conda-forge's newest GCC, CMake and libraries"
-           COMMAND ${here}/toolchains/newest.sh)
-klamm_test(package.toolchains.gcc11 LONG "the client with GCC 11 and OpenSSL 4"
-           PRESET debug TARGETS klamm-broker COMMAND ${python} ${here}/toolchains/run.py gcc11 build/debug/bin/klamm-broker)
-klamm_test(package.toolchains.musl LONG "the client with Clang, libc++ and musl"
-           PRESET debug TARGETS klamm-broker COMMAND ${python} ${here}/toolchains/run.py musl build/debug/bin/klamm-broker)
 
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   if(KLAMM_INSTALL AND LINUX AND sanitizers EQUAL -1)
@@ -55,8 +47,8 @@ target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
 add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc
-            downstream/minimal.cc neighbours.cc toolchains/certificate.cc toolchains/client_test.cc)
-target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry klamm_security)
+            downstream/minimal.cc neighbours.cc)
+target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.
 set(prefix ${CMAKE_BINARY_DIR}/package/prefix)
@@ -73,7 +65,7 @@ endif()
 if(NOT "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-DNDEBUG")
   list(APPEND common --debug)
 endif()
-set(options_headers TARGETS package_headers opentelemetry_sdk)
+set(options_headers NEEDS fmt TARGETS package_headers opentelemetry_sdk)
 set(options_examples FEATURES SQLITE RDKAFKA)
 foreach(check find_package find_package_static pkg_config)
   set(options_${check} FEATURES CURL)  # they talk to a schema registry

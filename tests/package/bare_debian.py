@@ -71,8 +71,8 @@ def base_of(suite):
 
 
 @contextlib.contextmanager
-def machine(suite):
-    """A copy of the minimal Debian, with this machine's mirror settings."""
+def machine(suite, folders=()):
+    """A copy of the minimal Debian, with this machine's mirror settings, and copies of `folders` at the same paths."""
     base = base_of(suite)
     root = pathlib.Path(tempfile.mkdtemp(prefix="klamm-debian-"))
     mounts = []
@@ -94,6 +94,8 @@ def machine(suite):
         ):
             prepare("mount", *(["-t", kind] if kind else ["--bind"]), source, root / target)
             mounts.append(root / target)
+        for folder in folders:
+            shutil.copytree(folder, root / folder.relative_to("/"), symlinks=True)
         prepare("chroot", root, "apt-get", "-o", "APT::Update::Error-Mode=any", "update", "-qq", env=ENVIRONMENT)
         yield root
     finally:

@@ -11,6 +11,7 @@ import sys
 from klammtest.run import ROOT, run
 
 ADD_ONS = "libklamm_serdes", "libklamm_broker", "libklamm_registry"
+SHARED = "__ZN5klamm10throwErrorENS_5ErrorE"  # klamm_broker.map says why that library exports it too
 SYSTEM = {"/usr/lib/libSystem.B.dylib", "/usr/lib/libc++.1.dylib"}
 LINKED = re.compile(r"@rpath/lib(ssl|crypto|z|zstd|lz4|deflate|klamm-c)\.[\d.]+dylib")
 
@@ -27,7 +28,7 @@ def exports(library):
 
 def file_problems(file):
     headers = output_of("llvm-otool", "-hlv", file)
-    for expected in "ARM64", "TWOLEVEL", "minos 14.0", "LC_CODE_SIGNATURE":
+    for expected in "ARM64", "TWOLEVEL", "minos 26.0", "LC_CODE_SIGNATURE":
         if expected not in headers:
             yield f"lacks {expected}"
     for library in re.findall(r"LC_LOAD_DYLIB\n.*\n +name (\S+)", headers):
@@ -44,15 +45,16 @@ def file_problems(file):
 
 
 def export_problems(libraries):
-    declared = re.findall(r"^ +(klamm_\w+);", (ROOT / "bindings" / "c" / "klamm.map").read_text(), re.M)
+    headers = "".join(path.read_text() for path in ROOT.glob("bindings/c/include/*.h"))
+    declared = re.findall(r"^KLAMM_API [^(]*?(\w+)\(", headers, re.M)
     for name in set(exports(libraries / "libklamm-c.dylib")) ^ {f"_{name}" for name in declared}:
-        yield f"libklamm-c and klamm.map differ in {name}"
+        yield f"libklamm-c and its headers differ in {name}"
     owners = {}
     for library in "libklamm", *ADD_ONS:
         for name, is_weak in exports(libraries / f"{library}.dylib").items():
             if not re.match("__Z[A-Z]+5klamm", name):
                 yield f"{library} exports {name}"
-            elif not is_weak and owners.setdefault(name, library) != library:
+            elif not is_weak and name != SHARED and owners.setdefault(name, library) != library:
                 yield f"{library} and {owners[name]} both export {name}"
 
 
@@ -79,7 +81,7 @@ def main(tree):
     if problems:
         sys.exit("\n".join(problems))
     link_downstream(tree)
-    print(f"{len(files)} programs and libraries are linked for macOS 14 on ARM64; none was run")
+    print(f"{len(files)} programs and libraries are linked for macOS 26 on ARM64; none was run")
 
 
 if __name__ == "__main__":

@@ -47,7 +47,7 @@ class Project(unittest.TestCase):
     def parent(self, before="", after="", options=(), succeeds=True):
         """Configures a project that adds Klamm between `before` and `after`."""
         self.write("empty.cc", "")
-        start = "cmake_minimum_required(VERSION 3.25)\nproject(parent CXX)"
+        start = "cmake_minimum_required(VERSION 4.4)\nproject(parent CXX)"
         self.write("CMakeLists.txt", f'{start}\n{before}\nadd_subdirectory("{ROOT}" klamm)\n{after}\n')
         return self.cmake(self.work, *options, succeeds=succeeds)
 
@@ -60,33 +60,30 @@ class Project(unittest.TestCase):
 
     def test_uses_the_targets_of_a_parent(self):
         self.parent(
-            "foreach(name re2 fmt)\n"
+            "foreach(name re2 asio)\n"
             "  file(MAKE_DIRECTORY ${CMAKE_SOURCE_DIR}/${name})\n"
             "  add_library(own_${name} STATIC empty.cc)\n"
             "  add_library(${name}::${name} ALIAS own_${name})\n"
             "  target_include_directories(own_${name} PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/${name}>)\n"
             "endforeach()\n"
-            "target_compile_definitions(own_fmt PUBLIC FMT_SHARED)\n"
             "add_library(libzstd_static STATIC empty.cc)",
             "add_executable(app empty.cc)\ntarget_link_libraries(app PRIVATE klamm::klamm)",
         )
         link = subprocess.check_output(["ninja", "-C", self.build, "-t", "commands", "-s", "app"], text=True)
-        libraries = set(re.findall(r"(?:lib|-l)\w*(?:re2|fmt|zstd)[\w.]*", link))
+        libraries = set(re.findall(r"(?:lib|-l)\w*(?:re2|zstd)[\w.]*", link))
         self.assertEqual(libraries, {"libown_re2.a", "liblibzstd_static.a"})
         self.assertIn(f"{self.work}/re2", self.command_of("subscription_state.cc"))
-        self.assertIn(f"{self.work}/fmt", self.command_of("subscription_state.cc"))
-        self.assertNotIn("FMT_SHARED", self.command_of("subscription_state.cc"))
+        self.assertIn(f"{self.work}/asio", self.command_of("net/asio_loop.cc"))
 
     def test_a_prefix_with_other_copies_does_not_hide_the_headers_of_a_parent(self):
-        self.write("prefix/include/tl/expected.hpp", "#define TL_EXPECTED_VERSION_MAJOR 1\n")
+        self.write("prefix/include/zlib.h", "")
+        self.write("zstd/zstd.h", "")
         self.parent(
-            "set(RE2_VERSION main)\nset(FMT_VERSION master)\n"  # tags for FetchContent, not versions
-            "add_library(fmt::fmt INTERFACE IMPORTED)\n"
-            "add_library(own_re2 STATIC empty.cc)\nadd_library(re2::re2 ALIAS own_re2)\n"
-            "target_include_directories(own_re2 PUBLIC ${CMAKE_SOURCE_DIR}/re2)",
+            "add_library(libzstd_static STATIC empty.cc)\n"
+            "target_include_directories(libzstd_static PUBLIC ${CMAKE_SOURCE_DIR}/zstd)",
             options=[f"-DCMAKE_PREFIX_PATH={self.work}/prefix"],
         )
-        self.assertRegex(self.command_of("topic_pattern.cc"), f"{self.work}/re2 .*{self.work}/prefix/include")
+        self.assertRegex(self.command_of("compress/codec.cc"), f"{self.work}/zstd .*{self.work}/prefix/include")
 
     def test_leaves_the_cache_of_a_parent_alone(self):
         own = "".join(f'set({name} mine CACHE STRING "")\n' for name in ("ZSTD_LIBRARIES", "LZ4_INCLUDE_DIRS"))
@@ -113,8 +110,11 @@ class Project(unittest.TestCase):
     def test_an_optional_header_is_used_or_its_feature_is_off(self):
         self.write("prefix/include/curl/curl.h", "")
         self.write("prefix/include/gssapi/gssapi_ext.h", "#error this compiler cannot use it\n")
-        options = [f"-DCMAKE_PREFIX_PATH={self.work}/prefix"]
-        output = self.parent(options=options)
+        self.write("prefix/include/asio/version.hpp", "#define ASIO_VERSION 101801\n")
+        self.parent(options=[f"-DCMAKE_PREFIX_PATH={self.work}/prefix"])
+        for passed_over in "GSSAPI_HEADERS", "ASIO":
+            self.assertIn(f"KLAMM_{passed_over}_INCLUDE_DIR:PATH=/usr/", (self.build / "CMakeCache.txt").read_text())
+        output = self.parent(options=[f"-DKLAMM_GSSAPI_HEADERS_INCLUDE_DIR={self.work}"])
         command = self.command_of("http/client.cc")
         self.assertIn(f"{self.work}/prefix/include", command)
         self.assertIn("-DKLAMM_HAS_CURL", command)
@@ -128,16 +128,15 @@ class Project(unittest.TestCase):
     def test_one_message_names_all_that_is_missing_or_too_old(self):
         self.write("old/openssl/opensslv.h", "# define OPENSSL_VERSION_NUMBER 0x101010bfL\n")
         self.write("old/openssl/ssl.h", "")
-        self.write("old/asio/version.hpp", "#define ASIO_VERSION 101801\n")
         options = [f"-D{name}_INCLUDE_DIR={self.work}/old" for name in ("OPENSSL", "KLAMM_ASIO", "KLAMM_LZ4")]
-        old = "set(CMAKE_CXX_COMPILER_ID GNU)\nset(CMAKE_CXX_COMPILER_VERSION 10.5)\nset(Python3_EXECUTABLE /no/python)"
+        old = "set(CMAKE_CXX_COMPILER_ID GNU)\nset(CMAKE_CXX_COMPILER_VERSION 15.2)\nset(Python3_EXECUTABLE /no/python)"
         self.write("old.cmake", old)
         output = self.parent(options=[*options, f"-DCMAKE_PROJECT_klamm_INCLUDE={self.work}/old.cmake"], succeeds=False)
         expected = {
-            "GCC 11 or later, not 10.5": "g++",
-            "Python 3.9 or later": "python3",
+            "GCC 16 or Clang 22, not GNU 15.2": "g++-16",
+            "Python 3.15 or later": "python3.15",
             "Asio 1.22 or later": "libasio-dev",
-            "OpenSSL 3 or later, not 1.1.1k": "libssl-dev",
+            "OpenSSL 3 or later": "libssl-dev",
             "LZ4 1.9 or later": "liblz4-dev",
         }
         required = [line for line in self.missing() if line.startswith("required")]
@@ -146,12 +145,12 @@ class Project(unittest.TestCase):
         self.assertIn(" ".join(f"{name} ({package})" for name, package in expected.items()), output)
         self.assertIn(f"apt-get install {' '.join(expected.values())}", output)
 
-    def test_an_archive_with_another_hash_is_refused(self):
+    def test_an_archive_with_another_hash_is_replaced(self):
         name = re.search(r"asio-\S+", (ROOT / "libclient" / "cmake" / "klamm_download.cmake").read_text())[0]
         self.write(f"archives/{name}.conda", "forged")
         options = [f"-DKLAMM_{name}_DIR={self.work}/archives" for name in ("ASIO_INCLUDE", "ARCHIVE")]
-        output = self.parent(options=[*options, "-DKLAMM_DOWNLOAD_HEADERS=ON"], succeeds=False)
-        self.assertRegex(output, rf"refuses \S+/{name}.conda: its SHA-256 is")
+        self.parent(options=[*options, "-DKLAMM_DOWNLOAD_HEADERS=ON"])
+        self.assertTrue((self.build / "klamm" / "headers" / name / "asio" / "version.hpp").exists())
 
     def test_the_tests_of_a_missing_library_are_skipped(self):
         off = [f"-DKLAMM_BUILD_{part}=OFF" for part in ("BROKER", "TOOLS", "BINDINGS", "EXAMPLES")]

@@ -99,7 +99,7 @@ def check_find_package(installed, work):
     missing = work / "missing"
     missing.mkdir()
     (missing / "CMakeLists.txt").write_text(
-        "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES CXX)\n"
+        "cmake_minimum_required(VERSION 4.4)\nproject(p LANGUAGES CXX)\n"
         "find_package(klamm QUIET COMPONENTS streams)\nif(klamm_FOUND)\nmessage(FATAL_ERROR found)\nendif()\n"
         "if(NOT klamm_NOT_FOUND_MESSAGE MATCHES \"'streams'.*: client\")\n"
         'message(FATAL_ERROR "${klamm_NOT_FOUND_MESSAGE}")\nendif()\n'
@@ -144,11 +144,11 @@ def check_pkg_config(installed, work):
         )
         return program
 
-    for standard, kind in (("c++20", []), ("c++23", ["--static"])):
+    for standard, kind in (("c++23", []), ("c++26", ["--static"])):
         with installed.broker() as address:
             run(built("client.cc", standard, kind, "klamm"), address, env=environment)
-    run(built("embedded_test.cc", "c++20", ["--static"], "klamm_broker", "gtest_main"))
-    run(built("schemas_test.cc", "c++20", ["--static"], "klamm_registry", "klamm_broker", "gtest_main"))
+    run(built("embedded_test.cc", "c++23", ["--static"], "klamm_broker", "gtest_main"))
+    run(built("schemas_test.cc", "c++23", ["--static"], "klamm_registry", "klamm_broker", "gtest_main"))
     version = run("pkg-config", "--modversion", "klamm_broker", env=environment).strip()
     expect(version in run(installed.program("klamm"), "--version"), "klamm.pc and klamm --version differ")
 
@@ -165,12 +165,12 @@ def check_c(installed, work):
         )
         (work / "main.c").write_text(example.replace("localhost:9092", address))
         (work / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES C)\n"
+            "cmake_minimum_required(VERSION 4.4)\nproject(p LANGUAGES C)\n"
             "find_package(klamm REQUIRED COMPONENTS c)\n"
             "add_executable(main main.c)\ntarget_link_libraries(main klamm::c)\n"
         )
         strict = "-std=c99", "-Wall", "-Wextra", "-pedantic", "-Werror"
-        for kind, expected in (([], {"libklamm-c.so.1"}), (["--static"], set())):
+        for kind, expected in (([], {(installed.libraries / "libklamm-c.so").readlink().name}), (["--static"], set())):
             flags = run("pkg-config", "--cflags", "--libs", *kind, "klamm-c", env=environment).split()
             run("cc", *strict, work / "main.c", *flags, "-o", work / "program")
             run(work / "program", env=environment)
@@ -191,17 +191,17 @@ SYSTEM = re.compile(
 )
 
 
-def expect_one_error_before_cxx20(installed, source):
+def expect_one_error_before_cxx23(installed, source):
     """Checks that an older standard gives one clear error, plus only the failed include that stops the compiler."""
     output = subprocess.run(
-        [installed.cxx, "-std=c++17", f"-I{installed.prefix}/include", "-fsyntax-only", source],
+        [installed.cxx, "-std=c++20", f"-I{installed.prefix}/include", "-fsyntax-only", source],
         stderr=subprocess.PIPE,
         text=True,
     ).stderr
     errors = re.findall(r"error: (.*)", output)
     expect(
-        len(errors) == 2 and "Klamm needs C++20" in errors[0] and "stopped-by-the-error-above" in errors[1],
-        f"{source.name} with C++17:\n{output[:2000]}",
+        len(errors) == 2 and "Klamm needs C++23" in errors[0] and "stopped-by-the-error-above" in errors[1],
+        f"{source.name} with C++20:\n{output[:2000]}",
     )
 
 
@@ -216,7 +216,7 @@ def check_headers(installed, work):
         source.write_text(f"#include <{header.relative_to(installed.prefix / 'include')}>\n")
         sources.append(source)
         if "detail" not in header.parts:
-            expect_one_error_before_cxx20(installed, source)
+            expect_one_error_before_cxx23(installed, source)
     together = work / "all_headers.cc"
     adapters = [source for source in sources if re.search("asio|json|protobuf|opentelemetry|otel_", source.name)]
     together.write_text("".join(source.read_text() for source in sources if source not in adapters))
@@ -257,8 +257,8 @@ def symbols(library, *flags):
             yield match.group(1), match.group(2)
 
 
-# The global names of the libraries that are compiled in and renamed (klamm_namespaces.cmake).
-HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|boost::|tl::)")
+# The global names of the libraries that are compiled in and renamed (klamm_layer.cmake).
+HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|boost::)")
 
 
 # Classes and functions at namespace scope, which clang-format starts in the first column.
@@ -318,8 +318,7 @@ def check_symbols(installed, work):
 LOUD = re.compile(
     r"^(std::(cout|cerr|clog|wcout|wcerr|wclog)|stdout|stderr|printf|vprintf|puts|putchar|putchar_unlocked|perror|"
     r"__printf_chk|__vprintf_chk|abort|exit|_exit|_Exit|quick_exit|raise|kill|__assert_fail|"
-    r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|"
-    r"fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
+    r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv)$"
 )
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
@@ -329,7 +328,6 @@ IOSTREAM = "std::ios_base::Init::Init()"
 ALLOWED = {
     "check": ("abort", "stderr"),
     "klamm_formats_.*|protobuf_.*": (IOSTREAM,),
-    "unity_.*": (IOSTREAM,),  # CMake's own unity files do not have their layer's name
 }
 
 
@@ -417,6 +415,8 @@ def inside(installed, work, *words):
     script = "\n".join(path.read_text() for path in (work / "build").rglob("cmake_install.cmake"))
     expect("klamm.pc" not in script, "a project with Klamm inside would install Klamm's files")
     expect_only_public_flags(work / "build")
+    commands = (work / "build" / "compile_commands.json").read_text()
+    expect(f"-I{HERE / 'inside'} " not in commands, "the parent's headers would hide Klamm's own of the same name")
     run("ninja", "-C", work / "build", "-j", os.cpu_count(), "client", slow_after=900)
     with installed.broker() as address:
         run(work / "build" / "client", address)
@@ -431,7 +431,7 @@ def inside_with_broker(installed, work, *words):
         installed,
         work,
         "-DKLAMM_BUILD_BROKER=ON",
-        *(f"-D{entry}" for entry in re.findall(r"^(?:CMAKE_BUILD_TYPE|KLAMM_LINK_FMT):.*", cache, re.M)),
+        *(f"-D{entry}" for entry in re.findall(r"^CMAKE_BUILD_TYPE:.*", cache, re.M)),
         f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}",
         *words,
     )
@@ -444,7 +444,7 @@ def check_add_subdirectory(installed, work):
     run(build / "embedded")
 
 
-USER_OF_SHOP = """cmake_minimum_required(VERSION 3.25)
+USER_OF_SHOP = """cmake_minimum_required(VERSION 4.4)
 project(user CXX)
 find_package(shop REQUIRED)
 add_executable(user empty.cc)
@@ -484,14 +484,15 @@ def check_fetch_content(installed, work):
     home = installed.tree / "package" / "fetch_content"  # ccache needs the same path in every run
     shutil.rmtree(home, ignore_errors=True)
     os.environ["https_proxy"] = "http://127.0.0.1:1"  # the local archives must do
-    installed.cxx = "clang++"
+    installed.cxx = "clang++-22"
     installed.defines = [define for define in installed.defines if "LAUNCHER" in define]
     build = inside(
         installed,
         home,
+        f"--toolchain={ROOT}/packaging/dev/clang.cmake",
         *("-DFETCH=ON", "-DKLAMM_WERROR=ON", "-DKLAMM_WITH_RE2=OFF", "-DKLAMM_WITH_LIBDEFLATE=OFF"),
         *("-DKLAMM_DOWNLOAD_HEADERS=ON", f"-DKLAMM_ARCHIVE_DIR={ROOT}/build/peers/headers"),
-        *(f"-DKLAMM_{name}_INCLUDE_DIR={work}" for name in ("ASIO", "EXPECTED", "FMT", "JSON")),  # hides the system's
+        *(f"-DKLAMM_{name}_INCLUDE_DIR={work}" for name in ("ASIO", "JSON")),  # hides the system's
     )
     expect(not any("klamm" in name for name in needed(build / "client")), "the client needs a shared library of ours")
     run("ninja", "-C", build, "minimal")
@@ -507,7 +508,7 @@ def check_fetch_content(installed, work):
     flags = run("pkg-config", "--cflags", "--libs", "klamm", env=only_ours).split()
     for name in ("client", "minimal"):
         (program,) = (build / "CMakeFiles" / f"{name}.dir").rglob("*.o")
-        run("clang++", program, *flags, f"-Wl,-rpath,{work}/lib", "-o", work / name)
+        run("g++", program, *flags, f"-Wl,-rpath,{work}/lib", "-o", work / name)
         with installed.broker() as address:
             run(work / name, address)
     shutil.rmtree(home)

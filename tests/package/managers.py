@@ -3,8 +3,8 @@
 
 usage: managers.py conan | vcpkg
 
-The system's libraries stand in for the registry's. Klamm is really compiled, but with Clang and unoptimized, which
-takes a third of the time. The project also turns on the serializers and Kerberos.
+The system's libraries stand in for the registry's. Klamm is really compiled, but to save time with Clang,
+unoptimized and with precompiled headers. The project also turns on the serializers and Kerberos.
 """
 
 import json
@@ -35,11 +35,9 @@ add_custom_command(TARGET schemas POST_BUILD COMMAND schemas)
 """
 
 # The packages of Conan Center and vcpkg that Klamm needs. They are listed again here, so that a misspelt name fails.
-CONAN_PACKAGES = """asio/1.36.0 boost/1.91.0 fmt/12.2.0 krb5/1.21.2 libcurl/8.21.0 libdeflate/1.25 lz4/1.10.0
-    nlohmann_json/3.12.0 openssl/3.6.3 re2/20251105 snappy/1.2.1 tl-expected/1.2.0 xxhash/0.8.3 zlib/1.3.2 zstd/1.5.7"""
-VCPKG_PORTS = (
-    "asio boost-beast curl fmt krb5 libdeflate lz4 nlohmann-json openssl re2 snappy tl-expected xxhash zlib zstd"
-)
+CONAN_PACKAGES = """asio/1.36.0 boost/1.91.0 krb5/1.21.2 libcurl/8.21.0 libdeflate/1.25 lz4/1.10.0
+    nlohmann_json/3.12.0 openssl/3.6.3 re2/20251105 snappy/1.2.1 xxhash/0.8.3 zlib/1.3.2 zstd/1.5.7"""
+VCPKG_PORTS = "asio boost-beast curl krb5 libdeflate lz4 nlohmann-json openssl re2 snappy xxhash zlib zstd"
 
 CONAN_PROFILE = """
 include(detected)
@@ -47,15 +45,15 @@ include(detected)
 klamm/*:serdes=True
 klamm/*:kerberos=True
 [conf]
-tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": "-O0"}
+tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": "-O0", "KLAMM_PRECOMPILE": "ON"}
 [platform_tool_requires]
-cmake/3.25.1
+cmake/4.4.4
 [platform_requires]
 """
 VCPKG_TRIPLET = """
 include("$ENV{VCPKG_ROOT}/triplets/x64-linux.cmake")
 set(VCPKG_CMAKE_CONFIGURE_OPTIONS -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_CXX_FLAGS_RELEASE=-O0
-                                  -DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
+                                  -DKLAMM_PRECOMPILE=ON)
 """
 
 
@@ -115,11 +113,12 @@ def prepare_vcpkg(work, project):
 
 def check(prepare, work):
     project = work / "shop"
-    os.environ.update(CC="clang", CXX="clang++")
+    libgcc = pathlib.Path(run("g++", "-print-libgcc-file-name").strip()).resolve()  # see packaging/dev/clang.cmake
+    os.environ.update(CC="clang-22", CXX="clang++-22", CXXFLAGS=f"--gcc-install-dir={libgcc.parent}")
     make_project(project)
     commands = prepare(work, project)
 
-    output = run("bash", "-ec", commands, cwd=project, slow_after=1500)
+    output = run("bash", "-ec", commands, cwd=project, slow_after=3600)
     expect(output.endswith("stored tea\n"), output)
     ours = re.sub(r"CMake Warning.*/vcpkg(_find_acquire_program)?\.cmake:", "", output)  # CMake 4 dislikes these two
     expect(not re.search(r"post-build check problem|WARN:|CMake Warning", ours), output)

@@ -21,8 +21,9 @@ SOURCE_DIRECTORIES = ("/libclient/", "/broker-ref/")
 def klamm_sources(path):
     """Returns tree-independent names for the Klamm sources, generated or not, that this file stands for."""
     paths = [path]
-    if pathlib.Path(path).parent.name in ("unity", "Unity"):  # the presets' files, and CMake's
-        paths = ["/" + name for name in re.findall(r'"(.+)"', pathlib.Path(path).read_text())]
+    if pathlib.Path(path).parent.name == "Unity":
+        names = re.findall(r'"(.+)"', pathlib.Path(path).read_text())  # generated ones are relative to this file
+        paths = [os.path.normpath(f"{path}/../{name}") if name.startswith("..") else "/" + name for name in names]
     return [path[path.rindex(part) :] for path in paths for part in SOURCE_DIRECTORIES if part in path]
 
 

@@ -27,6 +27,7 @@ IMITATIONS = {
         ! grep -q ^required $tree/missing.txt""",
     "apt-get": '[ "$1" = update ] || : >"$HOME/missing"',
     "brew": '[ "$1" != install ] || : >"$HOME/missing"',
+    "apt-cache": "echo libre2-dev; echo ccache",
     "dpkg-query": "exit 1",
     "sudo": 'exec "$@"',
     "micromamba": 'while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2"',
@@ -55,7 +56,7 @@ class DevTest(unittest.TestCase):
         for tool in POSIX_TOOLS:
             (self.bin / tool).symlink_to(shutil.which(tool))
         (self.bin / "bash").symlink_to(os.environ.get("KLAMM_TEST_BASH") or shutil.which("bash"))
-        self.imitate("cmake", "ninja", "python3", "c++", "g++", "id", "uname")
+        self.imitate("cmake", "ninja", "python3", "c++", "g++", "id", "uname", "apt-cache")
         self.lack("required")
 
     def imitate(self, *names, script=None):
@@ -132,6 +133,22 @@ class DevTest(unittest.TestCase):
             self.assertTrue(self.build(), self.said)
             self.assertRegex(self.calls, "(?s)apt-get .*micromamba create")
 
+    def test_waits_for_apt_and_leaves_out_what_the_distribution_lacks(self):
+        self.imitate("dpkg-query", "micromamba")
+        self.imitate("id", script="echo 0")
+        self.imitate("apt-get", script='[ "$1" != update ] && : >"$HOME/missing"')  # its lists are locked
+        self.assertTrue(self.build(), self.said)
+        self.assertRegex(self.calls, r"apt-get install .*Lock::Timeout=\d+ libre2-dev ccache\n")
+        self.assertNotIn("micromamba", self.calls)
+
+    def test_one_message_names_the_tools_that_are_too_old(self):
+        self.imitate("apt-get", "dpkg-query")
+        self.imitate("id", script="echo 0")
+        self.imitate("g++", "cmake", "python3", script="exit 1")
+        self.assertFalse(self.build(KLAMM_ENV="system"))
+        self.assertRegex(self.said, r"\Adev: cannot build without GCC 16 or Clang 22, CMake 4.4, Python 3.15; .*\n\Z")
+        self.assertNotIn("apt-get", self.calls)
+
     def test_each_manager_creates_the_environment_once(self):
         for manager in "conda", "pixi", "micromamba":
             shutil.rmtree(self.clone / "build", ignore_errors=True)
@@ -182,7 +199,7 @@ class DevTest(unittest.TestCase):
         self.assertNotIn("micromamba", self.calls)
 
     def test_macos_uses_homebrew(self):
-        self.imitate("brew")
+        self.imitate("brew", "clang++")
         self.imitate("uname", script="echo Darwin")
         self.assertTrue(self.build(), self.said)
         self.assertRegex(self.calls, "brew install .* re2 ")
@@ -213,7 +230,9 @@ class DevTest(unittest.TestCase):
         (self.clone / "build/artifacts").mkdir(parents=True)
         (self.clone / "build/artifacts/SHA256SUMS").touch()
         self.imitate("id", script="echo 0")
-        self.imitate("apt-get")
+        self.imitate(
+            "debootstrap", "buildah", "unshare", "ip", "pkg-config", "ccache", "git", "protoc", "make", "openssl"
+        )
         self.assertTrue(self.dev("release", "test"), self.said)
         self.assertEqual(re.findall(r"test_dist.py (\w+) build/artifacts", self.calls), ["oldest", "bare", "sources"])
         self.assertNotRegex(self.calls, "make_dist|release.py|ninja -C")
@@ -248,7 +267,6 @@ class DevTest(unittest.TestCase):
 
     def test_a_long_form_fetches_apache_kafka_only_on_request(self):
         self.lack(None)
-        self.imitate("javac", "mvn")
         for options in [], ["--kafka"]:
             self.assertTrue(self.dev("stress", "system.kills", *options), self.said)
             self.assertIn("python3 my tests/kills.py", self.calls)

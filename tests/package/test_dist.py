@@ -2,7 +2,7 @@
 """Uses the wheel, the archive and the container image as a new user would.
 
 usage: test_dist.py local BUILD_TREE   packs the build, and uses the wheel and the archive on this machine
-       test_dist.py oldest FOLDER      checks the symbols and SBOMs in FOLDER, and uses it with glibc 2.28 and GCC 11
+       test_dist.py oldest FOLDER      checks the symbols and SBOMs in FOLDER, and uses it with glibc 2.28
        test_dist.py sources FOLDER     checks a release's checksums, and compiles and uses its source distribution
        test_dist.py bare FOLDER        uses the binaries on a bare Debian 12 and 13, then builds and runs the image
        test_dist.py image FOLDER       only builds and runs the image
@@ -64,7 +64,7 @@ SDK = r"""
 flags() { PKG_CONFIG_LIBDIR=sdk/lib/pkgconfig pkg-config --cflags --libs "$@"; echo "-Wl,-rpath,$PWD/sdk/lib"; }
 flags klamm klamm_broker klamm_serdes klamm_registry >/dev/null
 cmake -S c-producer -B c-build "-DCMAKE_PREFIX_PATH=$PWD/moved here" >cmake.log; cmake --build c-build >cmake.log
-cc c-producer/main.c $(flags klamm-c) -o c-program
+${CC:-cc} ${CFLAGS:-} c-producer/main.c $(flags klamm-c) -o c-program
 klamm broker --port 0 >ready 2>plain.log &
 read -r -t 120 _ plain <ready
 for program in c-build/c-producer ./c-program; do echo tea | $program "$plain" drinks >c.log; done
@@ -73,7 +73,8 @@ test "$(klamm get-offsets --bootstrap-server "$plain" --topic drinks)" = drinks:
 
 # The limit is on processor time, which other jobs do not stretch.
 CXX_ON_BARE = r"""
-install_packages g++ make cmake libgtest-dev
+install_packages make libc6-dev libgtest-dev libcurl4
+export PATH=$PATH:$TOOLS/user-gxx/bin:$TOOLS/user-cmake/bin CC=gcc CXX=g++ {C,CXX}FLAGS=--sysroot=/
 for header in openssl/ssl.h fmt/core.h zlib.h zstd.h; do test ! -e /usr/include/$header; done
 TIMEFORMAT='%0R %0U %0S'
 { time {
@@ -92,9 +93,9 @@ install_packages pkg-config
 NEIGHBOURS_ON_BARE = r"""
 cxx-build/client "$plain" >client.log
 install_packages libssl-dev libfmt-dev
-c++ -std=c++20 -c neighbours.cc -Isdk/include
+g++ $CXXFLAGS -std=c++23 -c neighbours.cc -Isdk/include
 for own in '-lssl -lcrypto' '-rdynamic -l:libssl.a -l:libcrypto.a -l:libz.so.1 -l:libzstd.so.1'; do
-  c++ neighbours.o $(flags klamm) $own -lfmt -o neighbours
+  g++ $CXXFLAGS neighbours.o $(flags klamm) $own -lfmt -o neighbours
   SSL_CERT_FILE=certificate.pem ./neighbours "$address" >neighbours.log
 done
 """
@@ -116,13 +117,14 @@ mv /usr/lib/ssl{.away,}; mv /etc/ssl{.away,}
 """
 
 PYTHON_ON_BARE = r"""
-install_packages python3-venv python3-pytest libcurl4
+install_packages libcurl4
 test -z "$(command -v cc gcc clang)"
-python3 -m venv --system-site-packages venv
+$TOOLS/user-python/bin/python3 -m venv venv
+cp -r pytest/* venv/lib/*/site-packages
 """
 
 WHEEL = r"""
-venv/bin/python3 -m pip install -q --no-index klamm-*-cp311-abi3-*.whl
+venv/bin/python3 -m pip install -q --no-index klamm-*-cp315-abi3-*.whl
 test -s venv/lib/*/site-packages/klamm-*.dist-info/licenses/packaging/NOTICES.txt
 only_bundled venv/lib/*/site-packages/klamm/{_native.abi3.so,bin/*}
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
@@ -150,7 +152,7 @@ timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
 # Runs everything with the loader and the libraries of the compiler's sysroot. Only C++ programs get a libstdc++.
 OLDEST = r"""
 sysroot=$(g++ -print-sysroot)
-mkdir runtime; cp "$sysroot"/../lib/libgcc_s.so.1 runtime
+mkdir runtime; cp "$sysroot"/../../lib/libgcc_s.so.1 runtime
 loader=("$sysroot"/lib64/ld-2.28.so --inhibit-cache --library-path "$sysroot/lib64:$PWD/runtime")
 old() { "${loader[@]}" "$@"; }
 only_old() { old --list "$1" | tee libraries.log | awk '/=>/ && $3 !~ /sysroot|runtime|sdk/ { exit 1 }'; }
@@ -169,9 +171,9 @@ PYTHONPATH=wheel old "$(command -v python3)" -c "import klamm
 with klamm.Producer({'bootstrap.servers': '$plain'}) as producer: producer.send('drinks', b'tea')"
 test "$(old sdk/bin/klamm get-offsets --bootstrap-server "$plain" --topic drinks)" = drinks:0:2
 
-cp "$sysroot"/../lib/libstdc++.so.6.0.29 runtime/libstdc++.so.6
+cp "$sysroot"/../../lib/libstdc++.so.6 runtime
 for file in sdk/lib/*.so; do only_old "$file"; done
-g++ -std=c++20 -pthread downstream/client.cc -Isdk/include "-L$sysroot/../lib" -Lsdk/lib -lklamm -o client
+g++ -std=c++23 -pthread downstream/client.cc -Isdk/include -Lsdk/lib -lklamm -o client
 unset_rpath client; only_old ./client; old ./client "$plain" >client.log
 """
 
@@ -245,8 +247,8 @@ WRITE = "echo tea | tool console-producer --topic orders; stop"
 READ = 'test "$(tool console-consumer --topic orders --from-beginning --max-messages 1 --timeout-ms 30000)" = tea'
 
 CONDA = ROOT / "build" / "env" / "dist"
-BUNDLED = """asio cli11 cpp-expected fmt htm libboost-headers libdeflate libstdc++ lz4-c nlohmann_json openssl preact
-    prometheus-cpp protobuf re2 snappy xxhash zlib zstd"""
+BUNDLED = """abseil asio cli11 htm libboost-headers libdeflate libprotobuf-static libstdc++ lz4-c nlohmann_json
+    openssl preact prometheus-cpp re2 snappy xxhash zlib zstd"""
 
 
 def copy_sources(folder):
@@ -339,6 +341,13 @@ def check_binary(path):
     expect(not foreign, f"{path.name} shares symbols with other libraries: {foreign[:20]}")
 
 
+def expect_old_runtime(path):
+    """RHEL 8, the oldest system with glibc 2.28, has the libgcc_s of GCC 8, and no libstdc++ that we could use."""
+    needs = run(next(CONDA.glob("bin/*-linux-gnu-readelf")), "--version-info", path, capture_output=True).stdout
+    newer = re.findall(r"Name: (GCC_(?:9|\d\d)\.\S+|GLIBCXX\S+|CXXABI\S+)", needs)
+    expect(not newer, f"{path.name} needs {newer}")
+
+
 def oldest(folder, work):
     shutil.copytree(folder, work, dirs_exist_ok=True)
     copy_sources(work)
@@ -346,19 +355,27 @@ def oldest(folder, work):
     for top in (work / "sdk", work / "wheel" / "klamm"):
         for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.rglob("*.so*")):
             check_binary(path)
-        for name in ("bin/klamm", "bin/klamm-broker", "lib/libklamm-c.so.1"):
-            expect_hardened(top / name)
+        for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.glob("lib/libklamm-c.so.*")):
+            expect_hardened(path)
+            expect_old_runtime(path)
     check_portable_sbom(work)
-    print("used the archive and the wheel with glibc 2.28, and the C++ library with the libstdc++ of GCC 11")
+    print("used the archive and the wheel with glibc 2.28")
 
 
 def bare(folder, work):
+    """The programs and the wheel run without GCC 16. Users of the SDK and the wheel bring a compiler and Python."""
+    tools = "gxx", "cmake", "python"  # each in its own environment, or g++ would find the others' OpenSSL
+    pins = dict(re.findall(r"^(\S+)=(.*)", (ROOT / "packaging" / "conda" / "dist.txt").read_text(), re.M))
+    for tool in tools:
+        (work / f"user-{tool}.txt").write_text(f"{tool}={pins[tool]}\n")
+        run(ROOT / "packaging" / "conda" / "create", work / f"user-{tool}.txt")
     script = UNPACK + ARCHIVE + ARCHIVE_ON_BARE + CXX_ON_BARE + SDK + NEIGHBOURS_ON_BARE
     for suite in ("bookworm", "trixie"):
         for part in (script, UNPACK + PYTHON_ON_BARE + WHEEL):
-            with machine(suite) as root:
+            with machine(suite, [CONDA.parent / f"user-{tool}" for tool in tools]) as root:
                 copy_sources(shutil.copytree(folder, root / "dist"))
-                inside(root, "cd /dist" + PRELUDE + part)
+                shutil.copytree(next(peers.pytest().parents[1].glob("lib/*/site-packages")), root / "dist" / "pytest")
+                inside(root, f"TOOLS={CONDA.parent}; cd /dist" + PRELUDE + part)
         print(f"used the archive and the wheel on a bare Debian ({suite})", flush=True)
     image(folder, work)
 

@@ -41,7 +41,9 @@ class Release(unittest.TestCase):
 
     def test_notices_cover_each_library_that_is_compiled_in(self):
         libraries = (ROOT / "libclient" / "cmake" / "klamm_libraries.cmake").read_text().split("klamm_library(")[1:]
-        compiled_in = [text for text in libraries if not re.search(r"^\w+_headers |LIBRARY|FIND_MODULE", text)]
+        compiled_in = [
+            text for text in libraries if "HEADER " in text and not re.search(r"^\w+_headers |LIBRARY", text)
+        ]
         headers = [re.search(r"HEADER ([^\s)]+)", text)[1] for text in compiled_in]
         self.assertIn("xxhash.h", headers)
         vendored = [str(path.relative_to(ROOT)) for path in ROOT.glob("tools/**/vendor/*.js")]

@@ -41,17 +41,17 @@ function(klamm_mutants target folder sources)
     endforeach()
   endforeach()
   list(REMOVE_DUPLICATES originals)
-  # The linker replaces whole objects, so sources may share one only if the same programs patch them.
+  # The linker replaces whole objects, so each of these needs its own.
   set_property(SOURCE ${originals} DIRECTORY ${PROJECT_SOURCE_DIR}/libclient ${PROJECT_SOURCE_DIR}/broker-ref
-               APPEND_STRING PROPERTY UNITY_GROUP _${target})
+               PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
   list(REMOVE_DUPLICATES changed)
   list(TRANSFORM changed PREPEND ${patched}/)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
   add_custom_command(OUTPUT ${changed} DEPENDS ${mutants} ${originals} core/mutation/mutate.py
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/core/mutation/mutate.py ${folder} ${sources} ${patched})
   add_executable(${target} ${folder}/main.cc ${changed})
-  klamm_compile_alone(${patched}/names.cc)  # the command runs only if one of its outputs remains a source of the target
   klamm_harness_settings(${target})
+  set_property(TARGET ${target} PROPERTY UNITY_BUILD_MODE GROUP)
   klamm_optimize_less(${target})
   klamm_use_features(${target} RE2)  # as in the sources that it replaces
   target_link_libraries(${target} PRIVATE klamm_sim_search ${ARGN})

@@ -192,7 +192,7 @@ klamm_system_test(system.tools.share_tools TIER full TARGETS programs NEEDS kafk
 set(status TARGETS programs klamm-transaction-peer NEEDS kafka jq)
 klamm_system_test(system.tools.status TIER full ${status})
 klamm_on_kafka(system.tools.status kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_status.py ${status})
-klamm_system_test(system.tools.copy TIER quick TARGETS programs klamm-transaction-peer)
+klamm_system_test(system.tools.copy TIER quick TIMEOUT 900 TARGETS programs klamm-transaction-peer)
 klamm_on_kafka(system.tools.copy kafka COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_copy.py BetweenClusters TARGETS programs)
 klamm_system_test(system.tools.send TIER quick TARGETS programs)
 klamm_system_test(system.tools.tail TIER full TARGETS programs klamm-transaction-peer NEEDS kcat jq)

@@ -1,6 +1,5 @@
 // klamm broker and klamm server-start: execute the klamm-broker in the same directory as this program.
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +11,7 @@
 #include <iterator>
 #include <stdexcept>
 
+#include "base/format.h"
 #include "base/platform/system.h"
 #include "cluster/daemons.h"
 #include "common/arguments.h"
@@ -74,13 +74,13 @@ DaemonNode daemonNodeOf(const Arguments& arguments) {
   // The broker reads the file again. It would find a pipe empty, and run without any settings.
   for (const std::string& path : arguments.words())
     if (std::filesystem::is_other(path) || path == "/dev/stdin")
-      throw UsageError(fmt::format("-daemon needs its settings in a regular file, but {} is not one", path));
+      throw UsageError(formatted("-daemon needs its settings in a regular file, but {} is not one", path));
   PropertyMap properties = arguments.words().empty() ? PropertyMap() : readPropertiesFile(arguments.words().front());
   for (const auto& [key, value] : parsePairs(arguments.all("override"))) properties[key] = value;
   const config::BrokerConfig node = serverConfigOf(properties);
   const bool hasDirectory = arguments.has("data") || config::namesDirectory(node) || config::namesOtherNodes(node);
   if (!hasDirectory && !arguments.words().empty())
-    throw ToolError(config::missingDirectory(arguments.words().front()).value().context());
+    throw ToolError(config::missingDirectory(arguments.words().front()).error().context());
   return {.id = std::to_string(orThrow(config::nodeIdOf(node))), .roles = processRolesOf(node)};
 }
 
@@ -109,7 +109,7 @@ int runServerStart(const Command& command, const Call& call) {
   const DaemonNode node = daemonNodeOf(arguments);
   const std::filesystem::path log = daemonLog();
   const pid_t pid = startDaemon(node, log, [&] { executeBroker(words); });
-  say(fmt::format("Node {} is starting with pid {}. Its log is {}", node.id, pid, log.string()));
+  say(formatted("Node {} is starting with pid {}. Its log is {}", node.id, pid, log.string()));
   return 0;
 }
 

@@ -1,7 +1,6 @@
 #include "cluster/daemons.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
@@ -12,6 +11,7 @@
 #include <stdexcept>
 #include <system_error>
 
+#include "base/format.h"
 #include "base/platform/files.h"
 
 namespace klamm::tools {
@@ -24,7 +24,7 @@ template <class Number>
 Number checkCall(Number result, const char* action, const fs::path& file) {
   if (result >= 0) return result;
   const int error = errno;
-  throw std::system_error(error, std::generic_category(), fmt::format("cannot {} {}", action, file.string()));
+  throw std::system_error(error, std::generic_category(), formatted("cannot {} {}", action, file.string()));
 }
 
 struct flock wholeFileLock(short type) {
@@ -36,7 +36,7 @@ struct flock wholeFileLock(short type) {
 
 /// Creates and locks the pid file of this process. The descriptor stays open across exec, because it holds the lock.
 void createPidFile(const DaemonNode& node) {
-  std::string name = daemonDirectory() / fmt::format("node-{}-XXXXXX", node.id);
+  std::string name = daemonDirectory() / formatted("node-{}-XXXXXX", node.id);
   const int file = checkCall(::mkstemp(name.data()), "create", name);
   struct flock lock = wholeFileLock(F_WRLCK);
   checkCall(::fcntl(file, F_SETLK, &lock), "lock", name);

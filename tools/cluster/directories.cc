@@ -1,8 +1,6 @@
 #include "cluster/directories.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -15,6 +13,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/platform/system.h"
 #include "base/random.h"
 #include "base/uuid.h"
@@ -51,9 +50,9 @@ void checkPortsAreFree(const ClusterLayout& layout) {
 std::string listenerLines(const ClusterLayout& layout, std::string_view protocol, int id, int controllerPort) {
   const int port = layout.firstPort == 0 ? portForNode(layout) : layout.firstPort + id - 1;
   if (layout.advertised.empty())
-    return fmt::format("listeners={}://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\n", protocol, port, controllerPort);
+    return formatted("listeners={}://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\n", protocol, port, controllerPort);
   const bool isIpv6 = layout.advertised.find(':') != std::string::npos;
-  return fmt::format(
+  return formatted(
       "listeners={0}://{1}:{2},BROKER://127.0.0.1:{3},CONTROLLER://127.0.0.1:{4}\n"
       "advertised.listeners={0}://{5},BROKER://127.0.0.1:{3}\n"
       "listener.security.protocol.map={0}:{0},BROKER:{0},CONTROLLER:{0}\ninter.broker.listener.name=BROKER\n",
@@ -65,7 +64,7 @@ std::string listenerLines(const ClusterLayout& layout, std::string_view protocol
 std::string smallInternalTopics(const ClusterLayout& layout) {
   std::string lines;
   for (const char* topic : {"offsets.topic", "transaction.state.log", "share.coordinator.state.topic"})
-    lines += fmt::format("{}.num.partitions={}\n", topic, layout.nodes);
+    lines += formatted("{}.num.partitions={}\n", topic, layout.nodes);
   return lines;
 }
 
@@ -87,7 +86,7 @@ config::BrokerConfig readClusterFile(const ClusterNode& node) {
 /// Returns the directory of the node's metadata log.
 std::filesystem::path homeOf(const ClusterNode& node, const config::BrokerConfig& settings) {
   if (!node.data.empty()) return node.data;
-  if (!config::namesDirectory(settings)) throw ToolError(config::missingDirectory(node.file).value().context());
+  if (!config::namesDirectory(settings)) throw ToolError(config::missingDirectory(node.file).error().context());
   return config::metadataDirectoryOf(settings);
 }
 
@@ -107,12 +106,12 @@ ToolError unformatted(const ClusterNode& node, const std::string& clusterId) {
   std::error_code ignored;
   const auto named = std::filesystem::weakly_canonical(config::metadataDirectoryOf(readClusterFile(node)), ignored);
   const auto used = node.data.empty() ? named : std::filesystem::weakly_canonical(node.data, ignored);
-  return ToolError(fmt::format(
+  return ToolError(formatted(
       "the directory of controller {} is not formatted, but those of other nodes are. If the cluster has never run, "
       "empty all of them. Otherwise {}run 'klamm storage format --cluster-id={} --config {} --no-initial-controllers "
       "--ignore-formatted'",
-      node.id, used == named ? std::string() : fmt::format("set log.dirs={} in its file and ", used.string()),
-      clusterId, node.file));
+      node.id, used == named ? std::string() : formatted("set log.dirs={} in its file and ", used.string()), clusterId,
+      node.file));
 }
 
 /// Returns the cluster id that the nodes were formatted with. Throws if a node is running. Also throws if a controller
@@ -124,7 +123,7 @@ std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
     const config::BrokerConfig settings = readClusterFile(node);
     const auto home = homeOf(node, settings);
     if (isInUse(home))
-      throw ToolError(fmt::format("node {} is already running in {}: stop it first", node.id, home.string()));
+      throw ToolError(formatted("node {} is already running in {}: stop it first", node.id, home.string()));
     if (std::filesystem::exists(home / "meta.properties"))
       id = valueOf(readPropertiesFile((home / "meta.properties").string()), "cluster.id");
     else if (config::isController(settings))
@@ -148,7 +147,7 @@ void runOwnProgram(std::vector<std::string> words) {
   }
   int status = 0;
   if (process < 0 || ::waitpid(process, &status, 0) != process || status != 0)
-    throw ToolError(fmt::format("'{}' has failed", fmt::join(words, " ")));
+    throw ToolError(formatted("'{}' has failed", joinedWith(words, " ")));
 }
 
 /// Returns the id of a new cluster. If the controllers' files list no voters, they are formatted as the initial voters
@@ -163,12 +162,12 @@ std::string formatCluster(const std::vector<ClusterNode>& nodes) {
     if (!hasListener || !settings.list("controller.quorum.voters").empty()) continue;
     const RaftVoterEndpoint own = controllerEndpoints(settings).front();
     const net::Endpoint address{own.host, static_cast<std::uint16_t>(own.port)};
-    voters.push_back(fmt::format("{}@{}:{}", node.id, address.toString(), Uuid::random(systemRandom()).toString()));
+    voters.push_back(formatted("{}@{}:{}", node.id, address.toString(), Uuid::random(systemRandom()).toString()));
     files.push_back(node.file);
   }
   for (const std::string& file : files)
     runOwnProgram({"klamm", "storage", "format", "--cluster-id=" + clusterId, "--config=" + file,
-                   fmt::format("--initial-controllers={}", fmt::join(voters, ","))});
+                   formatted("--initial-controllers={}", joinedWith(voters, ","))});
   return clusterId;
 }
 
@@ -178,8 +177,7 @@ ClusterLock::ClusterLock(const std::string& directory) : descriptor_(::open(dire
   // Other failures leave the protection to the nodes' own locks.
   if (::flock(descriptor_, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return;
   ::close(descriptor_);
-  throw ToolError(
-      fmt::format("a cluster is already running in {}: stop it first, or use another directory", directory));
+  throw ToolError(formatted("a cluster is already running in {}: stop it first, or use another directory", directory));
 }
 
 ClusterLock::~ClusterLock() { ::close(descriptor_); }
@@ -202,7 +200,7 @@ std::string ClusterLog::lastLines() const {
 
 int nodesIn(const std::filesystem::path& directory) {
   int count = 0;
-  while (std::filesystem::exists(directory / fmt::format("node-{}.properties", count + 1))) ++count;
+  while (std::filesystem::exists(directory / formatted("node-{}.properties", count + 1))) ++count;
   return count;
 }
 
@@ -218,16 +216,16 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const
   std::vector<ClusterNode> nodes;
   for (int id = 1; id <= layout.nodes; ++id)
     nodes.push_back({.id = id,
-                     .file = (directory / fmt::format("node-{}.properties", id)).string(),
-                     .data = (directory / fmt::format("node-{}", id)).string()});
+                     .file = (directory / formatted("node-{}.properties", id)).string(),
+                     .data = (directory / formatted("node-{}", id)).string()});
   const auto exists = [](const ClusterNode& node) { return std::filesystem::exists(node.file); };
   if (std::all_of(nodes.begin(), nodes.end(), exists)) {
     const net::Endpoint kept = advertisedAddress(nodes.front());
     if ((layout.firstPort == 0 || layout.firstPort == kept.port) &&
         (layout.advertised.empty() || layout.advertised == kept.host))
       return nodes;
-    throw ToolError(fmt::format("{} holds a cluster at {}: omit --port and --advertise, or use another directory",
-                                directory.string(), kept.toString()));
+    throw ToolError(formatted("{} holds a cluster at {}: omit --port and --advertise, or use another directory",
+                              directory.string(), kept.toString()));
   }
   if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
       std::any_of(nodes.begin(), nodes.end(), exists))
@@ -236,13 +234,13 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const
   std::vector<int> controllerPorts;
   std::vector<std::string> voters;
   for (const ClusterNode& node : nodes)
-    voters.push_back(fmt::format("{}@127.0.0.1:{}", node.id, controllerPorts.emplace_back(portForNode(layout))));
+    voters.push_back(formatted("{}@127.0.0.1:{}", node.id, controllerPorts.emplace_back(portForNode(layout))));
   for (const ClusterNode& node : nodes) {
     std::string text =
-        fmt::format("process.roles=broker,controller\ncontroller.quorum.voters={}\n", fmt::join(voters, ","));
+        formatted("process.roles=broker,controller\ncontroller.quorum.voters={}\n", joinedWith(voters, ","));
     const std::string data = std::filesystem::absolute(node.data).string();
     for (const auto& [key, value] : config::localClusterSettings(node.id, layout.nodes, data))
-      text += fmt::format("{}={}\n", key, value);
+      text += formatted("{}={}\n", key, value);
     if (layout.isTemporary) text += smallInternalTopics(layout);
     const int controllerPort = controllerPorts[static_cast<std::size_t>(node.id - 1)];
     writePrivateFile(node.file, text.append(more) + listenerLines(layout, protocol, node.id, controllerPort));
@@ -262,7 +260,7 @@ std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files) {
   for (const std::string& file : files) {
     const config::BrokerConfig settings = readClusterFile({.file = file});
     const int id = orThrow(config::nodeIdOf(settings));
-    if (!ids.insert(id).second) throw ToolError(fmt::format("{}: another file has node.id {} too", file, id));
+    if (!ids.insert(id).second) throw ToolError(formatted("{}: another file has node.id {} too", file, id));
     nodes.push_back({.id = id, .file = file, .isBroker = config::isBroker(settings)});
   }
   return nodes;

@@ -1,7 +1,6 @@
 #include "cluster/node_processes.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,6 +14,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/platform/children.h"
 #include "base/process.h"
 #include "base/properties.h"
@@ -41,7 +41,7 @@ void logLine(int log, const std::string& line) {
   std::vector<char*> pointers(words.size() + 1);
   for (std::size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
   const pid_t child = platform::forkTiedChild(SIGTERM);
-  if (child < 0) return fail(ErrorCode::IoFailed, fmt::format("cannot start a process: {}", std::strerror(errno)));
+  if (child < 0) return fail(ErrorCode::IoFailed, formatted("cannot start a process: {}", std::strerror(errno)));
   if (child > 0) return child;
   ::setpgid(0, 0);  // Ctrl-C goes to this tool, which then stops the nodes
   sigset_t none;
@@ -89,8 +89,8 @@ struct NodeProcesses::Process {
     if (isStopping) {
       wait({});
     } else if (pid != 0 && ::waitpid(pid, &status, WNOHANG) == pid) {
-      logLine(node.log, fmt::format("error: node {} has exited{}{}", node.id, WIFSIGNALED(status) ? " on a signal" : "",
-                                    address.empty() ? " before it was ready" : ". To restart it: " + howToRestart()));
+      logLine(node.log, formatted("error: node {} has exited{}{}", node.id, WIFSIGNALED(status) ? " on a signal" : "",
+                                  address.empty() ? " before it was ready" : ". To restart it: " + howToRestart()));
       forget();
     }
     if (pid == 0) return NodeState::Stopped;
@@ -100,7 +100,7 @@ struct NodeProcesses::Process {
   }
 
   [[nodiscard]] std::string howToRestart() const {
-    if (obeysFaults) return fmt::format("use the fault command 'restart {}'", node.id);
+    if (obeysFaults) return formatted("use the fault command 'restart {}'", node.id);
     return "klamm broker " + node.file + (node.data.empty() ? "" : " --data " + node.data) +
            (node.overrides.empty() ? "" : " --override ...") + (node.hasShortcuts ? "" : " --no-shortcuts");
   }
@@ -113,7 +113,7 @@ struct NodeProcesses::Process {
     const std::size_t end = printed.find('\n');
     if (end == std::string::npos || !printed.starts_with(kReady)) return;
     address = printed.substr(kReady.size(), end - kReady.size());
-    const std::string line = fmt::format("ready {} node {} pid {}", address, node.id, pid);
+    const std::string line = formatted("ready {} node {} pid {}", address, node.id, pid);
     if (node.isQuiet)
       logLine(node.log, line);
     else
@@ -145,7 +145,7 @@ struct NodeProcesses::Process {
 
   void awaitStop(TimePoint deadline) {
     if (wait(deadline)) return;
-    logLine(node.log, fmt::format("error: node {} did not stop in time and is being killed", node.id));
+    logLine(node.log, formatted("error: node {} did not stop in time and is being killed", node.id));
     kill();
   }
 
@@ -205,16 +205,16 @@ Status NodeProcesses::start(Slot node) {
   if (!std::filesystem::exists(program, error))
     return fail(ErrorCode::IoFailed, program + " was not found; install it in the same folder as klamm");
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
-  words.push_back(fmt::format("--log-prefix=(node {}) ", process.node.id));
-  for (const auto& [key, value] : process.node.overrides) words.push_back(fmt::format("--override={}={}", key, value));
+  words.push_back(formatted("--log-prefix=(node {}) ", process.node.id));
+  for (const auto& [key, value] : process.node.overrides) words.push_back(formatted("--override={}={}", key, value));
   if (process.node.isThrowaway) words.emplace_back("--throwaway");
   if (!process.node.hasShortcuts) words.emplace_back("--no-shortcuts");
   // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
-  if (faultTable_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
+  if (faultTable_ >= 0) words.push_back(formatted("--fault-slot={}", node));
   int ends[2];
   if (platform::openPipe(ends, O_NONBLOCK) != 0)
-    return fail(ErrorCode::IoFailed, fmt::format("cannot create a pipe: {}", std::strerror(errno)));
+    return fail(ErrorCode::IoFailed, formatted("cannot create a pipe: {}", std::strerror(errno)));
   const Result<pid_t> child = spawnFromOwnThread(std::move(words), ends[1], process.node.log, faultTable_);
   ::close(ends[1]);
   process.output = ends[0];
@@ -252,7 +252,7 @@ Status NodeProcesses::pause(Slot node) {
   Process& process = processes_[node - 1];
   process.signal(SIGSTOP);
   if (process.isPaused || process.wait(signalDeadline(), WUNTRACED)) return {};
-  return fail(ErrorCode::RequestTimedOut, fmt::format("node {} did not pause in time", process.node.id));
+  return fail(ErrorCode::RequestTimedOut, formatted("node {} did not pause in time", process.node.id));
 }
 
 void NodeProcesses::resume(Slot node) {

@@ -1,12 +1,12 @@
 #include "cluster/own_console.h"
 
-#include <fmt/format.h>
+#include "base/format.h"
 
 namespace klamm::tools {
 
 broker::faults::Injector::Listener faultRecorder(ui::Timeline& timeline) {
   return [&timeline](std::string_view command, std::int64_t time) {
-    timeline.add({.time = time, .after = time, .kind = "fault", .text = fmt::format("{:.300}", command)});
+    timeline.add({.time = time, .after = time, .kind = "fault", .text = formatted("{:.300}", command)});
   };
 }
 

@@ -1,11 +1,10 @@
 #include "cluster/secured.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <utility>
 
+#include "base/format.h"
 #include "base/properties.h"
 #include "cluster/directories.h"
 #include "common/server_config.h"
@@ -41,7 +40,7 @@ LocalSecurity::Settings readUsers(const std::string& file) {
   LocalSecurity::Settings users;
   for (const auto& [name, password, line] : properties.entries()) {
     if (name.empty() || name.find('/') != std::string::npos || password.empty())
-      throw ToolError(fmt::format("{}:{}: expected NAME=PASSWORD, with no slash in the name", file, line));
+      throw ToolError(formatted("{}:{}: expected NAME=PASSWORD, with no slash in the name", file, line));
     users.emplace(name, password);
   }
   if (users.empty()) throw ToolError(file + " names no user, so the cluster would need no login");
@@ -56,7 +55,7 @@ LocalSecurity securityFrom(const Arguments& arguments) {
     if (colon == std::string::npos || user.find('/') < colon)
       throw UsageError("--user must be NAME:PASSWORD, with no slash in the name");
     if (!options.users.emplace(user.substr(0, colon), user.substr(colon + 1)).second)
-      throw UsageError(fmt::format("the user {} is named twice", user.substr(0, colon)));
+      throw UsageError(formatted("the user {} is named twice", user.substr(0, colon)));
   }
   return orThrow(LocalSecurity::make(std::move(options)));
 }
@@ -85,8 +84,7 @@ std::map<std::filesystem::path, std::string> filesForClients(const std::filesyst
   if (security.users().empty())
     files[directory / "client.properties"] = propertiesText(orThrow(security.clientSettings("")));
   for (const auto& [user, password] : security.users())
-    files[directory / fmt::format("client-{}.properties", user)] =
-        propertiesText(orThrow(security.clientSettings(user)));
+    files[directory / formatted("client-{}.properties", user)] = propertiesText(orThrow(security.clientSettings(user)));
   return files;
 }
 

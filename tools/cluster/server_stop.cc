@@ -1,7 +1,5 @@
 // klamm server-stop: stops the brokers that server-start -daemon started.
 
-#include <fmt/format.h>
-
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -11,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "cluster/daemons.h"
 #include "common/lists.h"
@@ -41,8 +40,8 @@ int signalToSend() {
   if (variable == nullptr || *variable == '\0') return SIGTERM;
   const std::string text = lowerCase(variable);
   for (const auto& [name, number] : kSignals)
-    if (text == name || text == fmt::format("sig{}", name) || text == std::to_string(number)) return number;
-  throw UsageError(fmt::format("SIGNAL must be TERM, INT, HUP or KILL, but is {}", variable));
+    if (text == name || text == formatted("sig{}", name) || text == std::to_string(number)) return number;
+  throw UsageError(formatted("SIGNAL must be TERM, INT, HUP or KILL, but is {}", variable));
 }
 
 /// Returns the node that the options select. An empty field matches every node.
@@ -65,14 +64,14 @@ void sendSignal(const Daemon& broker, int number) {
   if (pid <= 0 || ::kill(pid, number) == 0 || errno == ESRCH) return;
   const int error = errno;
   throw std::system_error(error, std::generic_category(),
-                          fmt::format("cannot stop node {} (pid {})", broker.node.id, pid));
+                          formatted("cannot stop node {} (pid {})", broker.node.id, pid));
 }
 
 void awaitExit(const Daemon& broker, std::chrono::steady_clock::time_point deadline) {
   while (const auto pid = broker.pid()) {
     if (std::chrono::steady_clock::now() > deadline)
-      throw ToolError(fmt::format("Node {} (pid {}) is still running after {} s. SIGNAL=KILL ends it immediately",
-                                  broker.node.id, *pid, kServerStopTimeout.count()));
+      throw ToolError(formatted("Node {} (pid {}) is still running after {} s. SIGNAL=KILL ends it immediately",
+                                broker.node.id, *pid, kServerStopTimeout.count()));
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   std::filesystem::remove(broker.pidFile);
@@ -88,7 +87,7 @@ int runServerStop(const Arguments& arguments) {
   });
   if (brokers.empty()) {
     print("No kafka server to stop\n");
-    say(fmt::format("Looked for pid files in {}", daemonDirectory().string()));
+    say(formatted("Looked for pid files in {}", daemonDirectory().string()));
     return 1;
   }
   for (const Daemon& broker : brokers) sendSignal(broker, number);

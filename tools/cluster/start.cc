@@ -1,6 +1,5 @@
 // klamm cluster start and run: a local cluster with one process per node.
 
-#include <fmt/format.h>
 #include <klamm/registry.h>
 #include <unistd.h>
 
@@ -14,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "base/properties.h"
 #include "base/text.h"
 #include "cluster/directories.h"
@@ -104,9 +104,9 @@ ClusterLayout layoutOf(const Arguments& arguments, int existingNodes) {
       .nodes = arguments.int32("nodes").value_or(existingNodes != 0 ? existingNodes : ClusterLayout().nodes),
       .firstPort = arguments.int32("port").value_or(0),
       .advertised = arguments.textOr("advertise", "")};
-  if (layout.nodes < 1 || layout.nodes > kMaxNodes) throw UsageError(fmt::format("--nodes must be 1 to {}", kMaxNodes));
+  if (layout.nodes < 1 || layout.nodes > kMaxNodes) throw UsageError(formatted("--nodes must be 1 to {}", kMaxNodes));
   if (const int last = kMaxPort + 1 - layout.nodes; layout.firstPort < 0 || layout.firstPort > last)
-    throw UsageError(fmt::format("--port must be 0 to {}", last));
+    throw UsageError(formatted("--port must be 0 to {}", last));
   if (!arguments.has("advertise")) return layout;
   const std::string& host = layout.advertised;
   const bool isWildcard = host.find_first_not_of("0.:") == std::string::npos;
@@ -119,7 +119,7 @@ ClusterLayout layoutOf(const Arguments& arguments, int existingNodes) {
 
 void checkSharedKey(std::string_view source, const std::string& key) {
   if (std::ranges::count(kKeysOfOneNode, key) == 0) return;
-  throw UsageError(fmt::format(
+  throw UsageError(formatted(
       "{} cannot set {}, which each node has for itself: use --port, --advertise, --data or --config", source, key));
 }
 
@@ -153,7 +153,7 @@ std::vector<std::string> topicCommandsOf(const Arguments& arguments) {
     const int partitions = hasCount ? parseDecimal<int>(topic.substr(name.size() + 1)).value_or(0) : 1;
     const bool isOneWord = !name.empty() && name.find_first_of(" \t\r\n#") == std::string::npos;
     if (!isOneWord || partitions < 1) throw UsageError("--topic must be NAME or NAME:PARTITIONS, such as orders:3");
-    commands.push_back("create-topic " + name + (hasCount ? fmt::format(" partitions={}", partitions) : ""));
+    commands.push_back("create-topic " + name + (hasCount ? formatted(" partitions={}", partitions) : ""));
   }
   return commands;
 }
@@ -211,7 +211,7 @@ class LocalCluster {
     lock_.emplace(directory_);
     if (existing != 0 && layout.nodes != existing)
       throw ToolError(
-          fmt::format("{} holds a cluster of {} nodes: omit --nodes, or use another directory", directory_, existing));
+          formatted("{} holds a cluster of {} nodes: omit --nodes, or use another directory", directory_, existing));
     if (!asksForSecurity(arguments_)) return makeFiles(directory_, layout);
     if (existing != 0)
       throw ToolError(directory_ +
@@ -317,7 +317,7 @@ class LocalCluster {
     for (const std::string& file : files) print("client " + file + "\n");
     print("bootstrap " + servers_ + "\n");
     if (!isTerminal(1)) return;
-    print(fmt::format(
+    print(formatted(
         "\nIn another terminal:\n  klamm topics --bootstrap-server {}{} --create --topic orders --partitions 3\n"
         "Ctrl-C stops the cluster.\n\n",
         servers_, files.empty() ? "" : " --command-config " + files.front()));

@@ -1,6 +1,5 @@
 #include "cluster/supervisor.h"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "base/format.h"
 #include "base/platform/children.h"
 #include "base/process.h"
 #include "common/tools.h"
@@ -62,11 +62,11 @@ void onClusterSignal(int number, siginfo_t* sender, void*) {
     if (!isUnderNohup()) std::signal(SIGHUP, SIG_DFL);
   }
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (child < 0) throw ToolError(fmt::format("cannot start a process: {}", std::strerror(errno)));
+  if (child < 0) throw ToolError(formatted("cannot start a process: {}", std::strerror(errno)));
   if (child > 0) return child;
   ::execvp(pointers.front(), pointers.data());
   const int error = errno;
-  const std::string message = fmt::format("error: cannot run {}: {}\n", command.front(), std::strerror(error));
+  const std::string message = formatted("error: cannot run {}: {}\n", command.front(), std::strerror(error));
   std::fputs(message.c_str(), stderr);
   ::_exit(error == ENOENT ? 127 : 126);
 }

@@ -1,13 +1,11 @@
 #include "common/arguments.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <utility>
 
 #include "base/config_spec.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::tools {
@@ -71,7 +69,7 @@ std::vector<std::string>::iterator spellOutOptions(const Command& command, std::
   for (; word != words.end() && *word != "--"; ++word) {
     if (word->size() < 2 || !word->starts_with('-')) continue;
     if (!command.countOption.empty() && word->find_first_not_of("0123456789", 1) == std::string::npos)
-      *word = fmt::format("--{}={}", command.countOption, word->substr(1));
+      *word = formatted("--{}={}", command.countOption, word->substr(1));
     if (hasValueAfterLetter(command, *word)) word->insert(2, 1, '=');
     const std::size_t start = word->starts_with("--") ? 2 : 1;
     const std::size_t end = std::min(word->find('='), word->size());
@@ -80,8 +78,8 @@ std::vector<std::string>::iterator spellOutOptions(const Command& command, std::
     const std::string attached = word->substr(end);
     // CLI11 would read "--execute=" as "--execute".
     if (option.takes == Takes::Nothing && !attached.empty())
-      throw UsageError(fmt::format("--{} takes no value", option.name));
-    *word = fmt::format("--{}{}", option.name, attached);
+      throw UsageError(formatted("--{} takes no value", option.name));
+    *word = formatted("--{}{}", option.name, attached);
     if (attached == "=") word = words.insert(word + 1, "");  // or CLI11 would take the next word
     if (attached.empty() && option.takes == Takes::Value && word + 1 != words.end()) ++word;  // even if it is "--x"
   }
@@ -133,7 +131,7 @@ std::string helpEntry(const std::string& left, std::string_view text, std::size_
   }
   const std::string newLine = "\n" + std::string(kColumn, ' ');
   const std::string gap = left.size() + 2 > kColumn ? newLine : std::string(kColumn - left.size(), ' ');
-  return fmt::format("{}{}{}\n", left, gap, fmt::join(lines, newLine));
+  return formatted("{}{}{}\n", left, gap, joinedWith(lines, newLine));
 }
 
 }  // namespace
@@ -214,12 +212,11 @@ Arguments parseArguments(const Command& command, std::vector<std::string> words)
 void checkVerb(const Command& command, const Arguments& arguments) {
   std::vector<std::string_view> names;
   for (const Verb& verb : command.verbs) names.push_back(verb.name);
-  if (arguments.words().empty())
-    throw UsageError(fmt::format("Specify one of the commands {}", fmt::join(names, ", ")));
+  if (arguments.words().empty()) throw UsageError(formatted("Specify one of the commands {}", joinedWith(names, ", ")));
   const auto verb = std::ranges::find(command.verbs, arguments.verb(), &Verb::name);
   if (verb == command.verbs.end())
-    throw UsageError(fmt::format("invalid choice: {} (choose from {}){}", arguments.quoted(arguments.words().front()),
-                                 fmt::join(names, ", "), didYouMean(arguments.verb(), names)));
+    throw UsageError(formatted("invalid choice: {} (choose from {}){}", arguments.quoted(arguments.words().front()),
+                               joinedWith(names, ", "), didYouMean(arguments.verb(), names)));
   if (arguments.words().size() > 1)
     throw UsageError("unrecognized arguments: " + arguments.quoted(arguments.words()[1]));
   const auto takes = [](const Verb& candidate, std::string_view option) {
@@ -241,7 +238,7 @@ std::vector<Option> shownOptions(const Command& command) {
 }
 
 std::string helpText(const Command& command, std::string_view calledAs, std::size_t width) {
-  std::string text = fmt::format("{}\n\nUsage: {} {}\n\n", command.summary, calledAs, command.usage);
+  std::string text = formatted("{}\n\nUsage: {} {}\n\n", command.summary, calledAs, command.usage);
   for (const Verb& verb : command.verbs) text += helpEntry("  " + std::string(verb.name), verb.summary, width);
   if (!command.verbs.empty()) text.append("\n");
   for (const Option& option : shownOptions(command)) {
@@ -257,7 +254,7 @@ std::string helpText(const Command& command, std::string_view calledAs, std::siz
 
 std::string didYouMean(std::string_view word, std::span<const std::string_view> candidates, std::string_view prefix) {
   const std::string_view guess = nearestKey(word, candidates);
-  return guess.empty() ? "" : fmt::format(". Did you mean {}{}?", prefix, guess);
+  return guess.empty() ? "" : formatted(". Did you mean {}{}?", prefix, guess);
 }
 
 std::vector<std::pair<std::string, std::string>> parsePairs(const std::vector<std::string>& words) {

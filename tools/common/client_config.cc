@@ -1,6 +1,5 @@
 #include "common/client_config.h"
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 #include <klamm/detail/consumer_backend.h>
 #include <klamm/detail/producer_backend.h>
@@ -9,6 +8,7 @@
 #include <cstdlib>
 #include <stdexcept>
 
+#include "base/format.h"
 #include "base/properties.h"
 #include "client/client.h"
 #include "client/config/checked_config.h"
@@ -51,17 +51,16 @@ bool isIgnored(std::string_view key, ClientKind kind) {
 /// Only a client knows all of its rules, so this creates one with a configuration that it must refuse.
 [[noreturn]] void throwAllProblems(const Config& invalid, ClientKind kind) {
   Error error;
-  std::unique_ptr<detail::ProducerBackend> producer;
-  if (kind == ClientKind::Producer) error = detail::makeProducerBackend(invalid, nullptr, producer);
-  if (kind == ClientKind::Consumer) static_cast<void>(detail::makeConsumerBackend(invalid, error));
+  if (kind == ClientKind::Producer) error = detail::makeProducerBackend(invalid, nullptr).error_or({});
+  if (kind == ClientKind::Consumer) error = detail::makeConsumerBackend(invalid).error_or({});
   if (kind == ClientKind::Admin) static_cast<void>(Admin(invalid));
   throwError(error);
 }
 
 void warnDeprecated(const Arguments& arguments, std::string_view old, std::string_view current) {
   if (old.empty() || !arguments.has(old)) return;
-  say(fmt::format("Warning: --{} is deprecated and will be removed in a future version. Use --{} instead.", old,
-                  current));
+  say(formatted("Warning: --{} is deprecated and will be removed in a future version. Use --{} instead.", old,
+                current));
 }
 
 PropertyMap loadProperties(const std::string& path, Properties::EndBlanks blanks, std::string_view errorPrefix = "") {
@@ -111,7 +110,7 @@ PropertyMap propertiesInFile(const Arguments& arguments, const ConfigOptions& op
 
 std::optional<net::Endpoint> parseEndpoint(std::string_view text) {
   const auto endpoints = client::parseBootstrap(text);
-  if (!endpoints || endpoints->size() != 1 || !text.ends_with(fmt::format(":{}", endpoints->front().port)))
+  if (!endpoints || endpoints->size() != 1 || !text.ends_with(formatted(":{}", endpoints->front().port)))
     return std::nullopt;
   return endpoints->front();
 }
@@ -126,7 +125,7 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
   for (const auto& [current, old] :
        {std::pair(options.file, options.deprecatedFile), std::pair(options.properties, options.deprecatedProperties)})
     if (!current.empty() && !old.empty() && arguments.has(current) && arguments.has(old))
-      throw UsageError(fmt::format("Options --{} and --{} cannot be specified together.", current, old));
+      throw UsageError(formatted("Options --{} and --{} cannot be specified together.", current, old));
   PropertyMap properties = propertiesInFile(arguments, options);
   for (const std::string_view option : {options.properties, options.deprecatedProperties}) {
     if (option.empty()) continue;

@@ -1,9 +1,8 @@
 #include "common/console_properties.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "client/config/config_table.h"
 #include "common/terminal.h"
@@ -28,8 +27,8 @@ void ConsoleProperties::warnAboutUnknown(std::string_view kind) const {
     if (client::findConfig(key) != nullptr)
       advice = "; pass client settings with --command-property";
     else if (const std::string_view guess = nearestKey(key, known_); !guess.empty())
-      advice = fmt::format("; did you mean {}?", guess);
-    say(fmt::format("Warning: unknown {} property {} is ignored{}", kind, key, advice));
+      advice = formatted("; did you mean {}?", guess);
+    say(formatted("Warning: unknown {} property {} is ignored{}", kind, key, advice));
   }
 }
 

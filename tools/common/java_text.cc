@@ -1,9 +1,8 @@
 #include "common/java_text.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::tools {
@@ -46,7 +45,7 @@ std::string escapedBytes(std::string_view bytes) {
     if (c >= ' ' && c <= '~' && c != '\\')
       text += c;
     else
-      text += fmt::format("\\x{:02X}", static_cast<unsigned char>(c));
+      text += formatted("\\x{:02X}", static_cast<unsigned char>(c));
   }
   return text;
 }

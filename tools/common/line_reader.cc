@@ -1,6 +1,5 @@
 #include "common/line_reader.h"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include <system_error>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "common/console_properties.h"
 
 namespace klamm::tools {
@@ -47,7 +47,7 @@ bool LineReader::fill() {
     end_ -= begin_;
     begin_ = 0;
   }
-  if (end_ >= rules_.maxLength) throw LineError(fmt::format("a line must be shorter than {} bytes", rules_.maxLength));
+  if (end_ >= rules_.maxLength) throw LineError(formatted("a line must be shorter than {} bytes", rules_.maxLength));
   if (end_ == block_.size()) block_.resize(block_.size() * 2);  // a very long line
   const std::optional<std::size_t> got = source_(block_.data() + end_, block_.size() - end_);
   interrupted_ = !got;
@@ -101,7 +101,7 @@ LineParser::LineParser(const PropertyMap& properties) {
     throw UsageError("headers.separator is not a valid regular expression: " + error);
 
   const auto differ = [](std::string_view a, const std::string& first, std::string_view b, const std::string& second) {
-    if (first == second) throw UsageError(fmt::format("{} and {} may not be equal", a, b));
+    if (first == second) throw UsageError(formatted("{} and {} may not be equal", a, b));
   };
   differ("headers.delimiter", headersDelimiter_, "headers.separator", separator);
   differ("headers.delimiter", headersDelimiter_, "headers.key.separator", headersKeySeparator_);
@@ -120,7 +120,7 @@ std::optional<std::string_view> LineParser::cut(bool enabled, std::string_view l
   const std::size_t at = line.find(separator, begin);
   if (at != std::string_view::npos) return line.substr(begin, at - begin);
   if (ignoreError_) return std::nullopt;
-  throw LineError(fmt::format("No {} found on line number {}", name, lineNumber_));
+  throw LineError(formatted("No {} found on line number {}", name, lineNumber_));
 }
 
 void LineParser::parseHeaders(std::string_view text) {
@@ -128,7 +128,7 @@ void LineParser::parseHeaders(std::string_view text) {
     const std::size_t at = pair.find(headersKeySeparator_);
     if (at == std::string_view::npos) {
       if (!ignoreError_)
-        throw LineError(fmt::format("No header key separator found in a pair on line number {}", lineNumber_));
+        throw LineError(formatted("No header key separator found in a pair on line number {}", lineNumber_));
       headers_.push_back({pair, std::nullopt});
       continue;
     }
@@ -136,7 +136,7 @@ void LineParser::parseHeaders(std::string_view text) {
     const std::string_view value = pair.substr(at + headersKeySeparator_.size());
     if (isNull(key))
       throw LineError(
-          fmt::format("Header keys should not be equal to the null marker '{}' as they can't be null", *nullMarker_));
+          formatted("Header keys should not be equal to the null marker '{}' as they can't be null", *nullMarker_));
     headers_.push_back({key, isNull(value) ? std::nullopt : std::optional<BytesView>(asBytes(value))});
   }
 }

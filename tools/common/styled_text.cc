@@ -1,10 +1,9 @@
 #include "common/styled_text.h"
 
-#include <fmt/format.h>
-
 #include <cstdint>
 #include <cstdlib>
 
+#include "base/format.h"
 #include "base/utf8.h"
 #include "common/terminal.h"
 
@@ -29,7 +28,7 @@ std::string escapedByte(unsigned char byte) {
   if (byte == '\n') return "\\n";
   if (byte == '\t') return "\\t";
   if (byte == '\r') return "\\r";
-  return fmt::format("\\x{:02x}", byte);
+  return formatted("\\x{:02x}", byte);
 }
 
 std::string escapeControls(std::string_view text, bool keepsLines) {
@@ -41,7 +40,7 @@ std::string escapeControls(std::string_view text, bool keepsLines) {
     if (byte >= 0x80 && !isUtf8(character)) character = text.substr(0, 1);
     text.remove_prefix(character.size());
     if (character.size() > 1 && isWideControl(codePointOf(character)))
-      result += fmt::format("\\u{:04x}", codePointOf(character));
+      result += formatted("\\u{:04x}", codePointOf(character));
     else if (character.size() > 1 || (byte >= 0x20 && byte < 0x7F) || (keepsLines && (byte == '\n' || byte == '\t')))
       result += character;
     else
@@ -66,7 +65,7 @@ bool usesColor(int descriptor) noexcept {
 std::string styled(std::string_view text, Style style) {
   constexpr int kCodes[] = {0, 1, 2, 31, 33, 32, 36};
   if (style == Style::Plain || text.empty()) return std::string(text);
-  return fmt::format("\033[{}m{}\033[0m", kCodes[static_cast<int>(style)], text);
+  return formatted("\033[{}m{}\033[0m", kCodes[static_cast<int>(style)], text);
 }
 
 }  // namespace klamm::tools

@@ -1,11 +1,11 @@
 #pragma once
 // Tables in the layout of Kafka's tools.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string>
 #include <vector>
+
+#include "base/format.h"
 
 namespace klamm::tools {
 
@@ -18,7 +18,7 @@ using TableRow = std::vector<std::string>;
     for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
   std::string text;
   for (const TableRow& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) text += fmt::format("{:<{}}\t", row[i], widths[i]);
+    for (std::size_t i = 0; i < row.size(); ++i) text += formatted("{:<{}}\t", row[i], widths[i]);
     text += '\n';
   }
   return text;

@@ -1,7 +1,6 @@
 #include "common/terminal.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -15,6 +14,7 @@
 #include <exception>
 #include <thread>
 
+#include "base/format.h"
 #include "common/styled_text.h"
 
 namespace klamm::tools {
@@ -159,8 +159,8 @@ void Progress::show() {
   shown_ = true;
   const double seconds = std::chrono::duration<double>(now - started_).count();
   const auto bytes = static_cast<double>(bytes_);
-  sayRaw(fmt::format("\r\033[K{} records {}, {:.1f} MB, {:.1f} MB/s", records_, verb_, bytes / 1e6,
-                     bytes / 1e6 / seconds));
+  sayRaw(
+      formatted("\r\033[K{} records {}, {:.1f} MB, {:.1f} MB/s", records_, verb_, bytes / 1e6, bytes / 1e6 / seconds));
 }
 
 StopSignal::StopSignal(Wake wake, void* context) {

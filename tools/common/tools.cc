@@ -1,9 +1,8 @@
 #include "common/tools.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "base/format.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "common/terminal.h"
@@ -17,7 +16,7 @@ std::optional<Arguments> readCall(const Command& command, const Call& call) {
     return std::nullopt;
   }
   if (arguments.has("version")) {
-    print(fmt::format("klamm {}\n", KLAMM_VERSION));
+    print(formatted("klamm {}\n", KLAMM_VERSION));
     return std::nullopt;
   }
   if (!command.verbs.empty()) checkVerb(command, arguments);

@@ -1,7 +1,6 @@
 #include "copy/cluster.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "quick/topic_check.h"
 
 namespace klamm::tools::copy {
@@ -59,7 +58,7 @@ Offsets Cluster::logEndOffsets() {
   std::map<std::int32_t, std::map<TopicPartition, OffsetSpec>> byLeader;
   for (const TopicPartitionInfo& info : found.partitions) {
     if (!info.leader)
-      throw std::runtime_error(fmt::format("partition {} of topic '{}' has no leader", info.partition, topic_));
+      throw std::runtime_error(formatted("partition {} of topic '{}' has no leader", info.partition, topic_));
     byLeader[info.leader->id][{topic_, info.partition}] = OffsetSpec::latest();
   }
   Offsets ends(found.partitions.size());

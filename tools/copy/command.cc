@@ -1,7 +1,6 @@
 // klamm copy: copies a topic to another topic or cluster, or to a file and back.
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "common/duration_option.h"
 #include "common/styled_text.h"
 #include "copy/files.h"
@@ -120,9 +119,9 @@ int transfer(Source& source, Target& target, const Route& route) {
     say("The copy is incomplete. To continue it, repeat the command with --resume.");
     return 1;
   }
-  print(fmt::format("Copied {}{} record{} from {} to {}.\n", records,
-                    from.offsets == source.contents().begin ? "" : " more", records == 1 ? "" : "s",
-                    printable(route.source), printable(route.target)));
+  print(formatted("Copied {}{} record{} from {} to {}.\n", records,
+                  from.offsets == source.contents().begin ? "" : " more", records == 1 ? "" : "s",
+                  printable(route.source), printable(route.target)));
   return 0;
 }
 

@@ -1,29 +1,19 @@
 #include "copy/file_format.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
+#include "base/format.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "quick/json_stream.h"
 
 namespace klamm::tools::copy {
 namespace {
 
 constexpr int kFileVersion = 1;
-
-void appendField(std::string& text, std::optional<std::string_view> field) {
-  if (!field) {
-    text += "null";
-    return;
-  }
-  const std::size_t size = text.size();
-  text.resize(size + maxJsonFieldSize(field->size()));
-  text.resize(static_cast<std::size_t>(writeJsonField(*field, text.data() + size) - text.data()));
-}
 
 std::int64_t naturalNumber(const nlohmann::json& json) {
   if (!json.is_number_unsigned() || json.get<std::int64_t>() < 0)
@@ -52,20 +42,23 @@ std::string headerLine(const Contents& source) {
 }
 
 void appendRecordLine(std::string& text, const Record& record) {
-  fmt::format_to(std::back_inserter(text), R"({{"partition":{},"offset":{},"timestamp":{},"key":)", record.partition,
-                 record.offset, std::max<std::int64_t>(record.timestamp, -1));
-  appendField(text, record.key);
-  text += R"(,"value":)";
-  appendField(text, record.value);
-  text += R"(,"headers":[)";
+  JsonStream json(text, text.size());
+  json.open('{');
+  json.key("partition").number(record.partition);
+  json.key("offset").number(record.offset);
+  json.key("timestamp").number(std::max<std::int64_t>(record.timestamp, -1));
+  json.key("key").field(record.key);
+  json.key("value").field(record.value);
+  json.key("headers").open('[');
   for (const Header& header : record.headers) {
-    text += &header == record.headers.data() ? "[" : ",[";
-    appendField(text, header.key);
-    text += ',';
-    appendField(text, header.value ? std::optional(asText(*header.value)) : std::nullopt);
-    text += ']';
+    json.open('[').field(header.key);
+    json.field(header.value.transform([](BytesView bytes) { return asText(bytes); }));
+    json.close(']');
   }
-  text += "]}\n";
+  json.close(']');
+  json.close('}');
+  text.resize(json.size());
+  text += '\n';
 }
 
 std::string endLine(const Contents& source, std::int64_t records) {
@@ -115,8 +108,7 @@ bool FileParser::parseEnd(std::string_view line) {
   const auto json = nlohmann::json::parse(line, nullptr, false);
   if (!json.contains("klammCopyEnd")) return false;
   if (const std::int64_t saved = naturalNumber(json.at("records")); saved != records_)
-    throw std::invalid_argument(
-        fmt::format("{} records were saved before this line, but there are {}", saved, records_));
+    throw std::invalid_argument(formatted("{} records were saved before this line, but there are {}", saved, records_));
   Offsets end = offsetsIn(json);
   if (!std::ranges::equal(end, contents_.end, std::greater_equal()))
     throw std::invalid_argument("the end offsets do not fit the records");
@@ -138,7 +130,7 @@ Record FileParser::parseRecord(std::string_view line) {
                       .value = json_.value,
                       .headers = headers_};
   if (record.partition < 0 || record.partition >= contents_.partitions())
-    throw std::invalid_argument(fmt::format("the partition must be from 0 to {}", contents_.partitions() - 1));
+    throw std::invalid_argument(formatted("the partition must be from 0 to {}", contents_.partitions() - 1));
   if (record.offset < contents_.end[record.index()] || record.offset == INT64_MAX)
     throw std::invalid_argument("the offset must be higher than the one before it in this partition");
 

@@ -1,8 +1,8 @@
 #include "copy/files.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 
+#include "base/format.h"
 #include "common/line_reader.h"
 #include "copy/file_format.h"
 #include "copy/open_file.h"
@@ -41,7 +41,7 @@ std::int64_t scanFile(const OpenFile& file, std::int64_t size, LastLine lastLine
       throw;
     } catch (const std::exception& error) {
       if (isCut) return parsed;
-      throw std::runtime_error(fmt::format("{}, line {}: {}", file.path(), number, error.what()));
+      throw std::runtime_error(formatted("{}, line {}: {}", file.path(), number, error.what()));
     }
     if (record && onRecord) onRecord(*record);
   }
@@ -56,9 +56,9 @@ class FileSource : public Source {
     if (!whole_.hasHeader()) throw std::runtime_error(path + " is empty");
     if ((size_ < size || !whole_.isComplete()) && !permissions.gaps)
       throw std::runtime_error(
-          fmt::format("{} is incomplete: it breaks off after {} records. Finish it with --to-file and --resume, or add "
-                      "--allow-gaps to restore those",
-                      path, whole_.records()));
+          formatted("{} is incomplete: it breaks off after {} records. Finish it with --to-file and --resume, or add "
+                    "--allow-gaps to restore those",
+                    path, whole_.records()));
   }
 
   [[nodiscard]] const Contents& contents() const override { return whole_.contents(); }
@@ -111,8 +111,8 @@ class FileTarget : public Target {
     const std::size_t before = text_.size();
     appendRecordLine(text_, record);
     if (text_.size() - before >= kMaxLineBytes)
-      throw std::runtime_error(fmt::format("the record at {}:{} is too large for a file: a line may have {} MiB",
-                                           record.partition, record.offset, kMaxLineBytes >> 20));
+      throw std::runtime_error(formatted("the record at {}:{} is too large for a file: a line may have {} MiB",
+                                         record.partition, record.offset, kMaxLineBytes >> 20));
     ++records_;
     if (text_.size() >= kWriteBytes) writeText();
   }

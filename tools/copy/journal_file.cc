@@ -1,11 +1,11 @@
 #include "copy/journal_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 
 #include <cstdlib>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "common/tools.h"
 
 namespace klamm::tools::copy {
@@ -18,9 +18,9 @@ std::filesystem::path createFolder(const std::filesystem::path& path) {
   std::filesystem::create_directories(path, error);
   if (error)
     throw std::runtime_error(
-        fmt::format("cannot create {} for the copy's progress: {}. Set XDG_STATE_HOME to a folder "
-                    "that you may write",
-                    path.string(), error.message()));
+        formatted("cannot create {} for the copy's progress: {}. Set XDG_STATE_HOME to a folder "
+                  "that you may write",
+                  path.string(), error.message()));
   return path;
 }
 

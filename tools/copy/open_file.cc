@@ -1,7 +1,6 @@
 #include "copy/open_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include <stdexcept>
 #include <system_error>
 
+#include "base/format.h"
 #include "base/platform/files.h"
 
 namespace klamm::tools::copy {
@@ -23,7 +23,7 @@ OpenFile::~OpenFile() { ::close(descriptor_); }
 
 void OpenFile::throwErrno(std::string_view verb) const {
   const int error = errno;
-  throw std::system_error(error, std::generic_category(), fmt::format("cannot {} {}", verb, path_));
+  throw std::system_error(error, std::generic_category(), formatted("cannot {} {}", verb, path_));
 }
 
 // Some network file systems have no locks, which is no reason to refuse.

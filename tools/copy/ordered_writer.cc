@@ -1,7 +1,6 @@
 #include "copy/ordered_writer.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "common/terminal.h"
 
 namespace klamm::tools::copy {
@@ -15,7 +14,7 @@ Config writerConfig(const Cluster& cluster) {
   // With more in flight, a batch could be stored after the one before it has failed.
   for (const auto& [key, value] : {std::pair("acks", "all"), std::pair("max.in.flight.requests.per.connection", "1")}) {
     const std::string given = config.find(key).value_or(value);
-    if (given != value && given != "-1") say(fmt::format("A copy needs {}={}, and uses that instead.", key, value));
+    if (given != value && given != "-1") say(formatted("A copy needs {}={}, and uses that instead.", key, value));
     config.set(key, value);
   }
   // Without idempotence, a retry after a lost response would store the batch twice.
@@ -47,10 +46,10 @@ void OrderedWriter::send(const Record& record, std::int64_t expectedOffset) {
   throwIfFailed();
   const auto check = [this, expectedOffset](const RecordMetadata& sent, const Error& error) {
     if (error)
-      fail(std::make_exception_ptr(std::runtime_error(
-          fmt::format("cannot write to topic '{}': {}{}", topic_, error.message(), cureFor(error)))));
+      fail(std::make_exception_ptr(
+          std::runtime_error(formatted("cannot write to topic '{}': {}{}", topic_, error.message(), cureFor(error)))));
     else if (!isShared_ && sent.hasOffset() && sent.offset != expectedOffset)
-      fail(std::make_exception_ptr(SpoiledTarget(fmt::format(
+      fail(std::make_exception_ptr(SpoiledTarget(formatted(
           "another producer has written to partition {} of topic '{}'. Stop that producer, and copy to a new topic",
           sent.partition, topic_))));
   };

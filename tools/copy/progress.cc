@@ -1,6 +1,6 @@
 #include "copy/progress.h"
 
-#include <fmt/format.h>
+#include "base/format.h"
 
 namespace klamm::tools::copy {
 namespace {
@@ -35,10 +35,9 @@ void CopyProgress::show(Clock::time_point now) {
     total += static_cast<double>(source_.end[partition] - source_.begin[partition]);
   }
   const double megabytes = static_cast<double>(bytes_) / 1e6;
-  errors_.write(fmt::format("{}{}% read: {} records, {:.1f} MB, {:.1f} MB/s{}", isTerminal_ ? kClearLine : "",
-                            static_cast<int>(100 * done / total), records_, megabytes,
-                            megabytes / std::chrono::duration<double>(now - started_).count(),
-                            isTerminal_ ? "" : "\n"));
+  errors_.write(formatted("{}{}% read: {} records, {:.1f} MB, {:.1f} MB/s{}", isTerminal_ ? kClearLine : "",
+                          static_cast<int>(100 * done / total), records_, megabytes,
+                          megabytes / std::chrono::duration<double>(now - started_).count(), isTerminal_ ? "" : "\n"));
   errors_.flush();
 }
 

@@ -1,10 +1,9 @@
 #include "copy/rules.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <stdexcept>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::tools::copy {
@@ -35,7 +34,7 @@ SettingsPlan planSettings(const Contents& source, const TopicSettings& given, co
     if (given.contains(name) || isDefaultOfBoth || name.ends_with(".throttled.replicas")) continue;
     if (name == "min.insync.replicas" && parseDecimal<int>(value).value_or(0) > replicationFactor)
       plan.notes.push_back(
-          fmt::format("Left out {}={}, because the replication factor is {}.", name, value, replicationFactor));
+          formatted("Left out {}={}, because the replication factor is {}.", name, value, replicationFactor));
     else
       (isRequired(name) ? plan.required : plan.optional)[name] = value;
   }
@@ -48,12 +47,12 @@ std::int16_t replicationFactorFor(const Contents& source, std::size_t brokers, s
 }
 
 std::string Hazard::message(const std::string& topic, bool topicExists) const {
-  std::string text = fmt::format("topic '{}' would {}.", topic, effect);
+  std::string text = formatted("topic '{}' would {}.", topic, effect);
   if (!setting.empty() && topicExists)
-    text += fmt::format(" Change it with klamm configs --alter --topic {} --add-config {}.", topic, setting);
+    text += formatted(" Change it with klamm configs --alter --topic {} --add-config {}.", topic, setting);
   else if (!setting.empty())
-    text += fmt::format(" Add --config {}.", setting);
-  if (!option.empty()) text += fmt::format(" To copy anyway, add {}.", option);
+    text += formatted(" Add --config {}.", setting);
+  if (!option.empty()) text += formatted(" To copy anyway, add {}.", option);
   return text;
 }
 
@@ -94,7 +93,7 @@ bool mayHaveDroppedTombstones(const Contents& source, std::int64_t since, std::i
 
 Offsets resumeOffsets(const std::string& sourceId, const Position& position, const Contents& source, bool allowsGaps) {
   const auto refuse = [&](const std::string& reason) {
-    throw std::runtime_error(fmt::format("cannot resume, because topic '{}' {}", source.topic, reason));
+    throw std::runtime_error(formatted("cannot resume, because topic '{}' {}", source.topic, reason));
   };
   if (sourceId != source.id) refuse("is not the source of this copy, or was recreated. Copy it to a new target");
   if (position.offsets.size() != source.begin.size()) refuse("has got more partitions. Copy it to a new target");
@@ -102,11 +101,11 @@ Offsets resumeOffsets(const std::string& sourceId, const Position& position, con
   Offsets offsets = position.offsets;
   for (std::size_t partition = 0; partition < offsets.size(); ++partition) {
     if (offsets[partition] > source.end[partition])
-      refuse(fmt::format("ends at offset {} of partition {}, and the copy has reached {}. Copy it to a new target",
-                         source.end[partition], partition, offsets[partition]));
+      refuse(formatted("ends at offset {} of partition {}, and the copy has reached {}. Copy it to a new target",
+                       source.end[partition], partition, offsets[partition]));
     if (offsets[partition] < source.begin[partition] && !allowsGaps)
-      refuse(fmt::format("has deleted the offsets {} to {} of partition {}. To go on without them, add --allow-gaps",
-                         offsets[partition], source.begin[partition] - 1, partition));
+      refuse(formatted("has deleted the offsets {} to {} of partition {}. To go on without them, add --allow-gaps",
+                       offsets[partition], source.begin[partition] - 1, partition));
     offsets[partition] = std::max(offsets[partition], source.begin[partition]);
   }
 

@@ -1,8 +1,7 @@
 #include "copy/target_setup.h"
 
-#include <fmt/format.h>
-
 #include "base/clock.h"
+#include "base/format.h"
 #include "common/lists.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
@@ -48,18 +47,18 @@ void addSettings(Cluster& cluster, NewTopic& topic, SettingsPlan& plan) {
   topic.configs = plan.required;
   if (const auto reason = refusalOf(cluster, topic))
     throw std::runtime_error(
-        fmt::format("cannot create topic '{}': {}. Choose another value with --config", topic.name, *reason));
+        formatted("cannot create topic '{}': {}. Choose another value with --config", topic.name, *reason));
   for (const auto& [name, value] : plan.optional) {
     topic.configs[name] = value;
     if (const auto reason = refusalOf(cluster, topic)) {
       topic.configs.erase(name);
-      plan.notes.push_back(fmt::format("Left out {}, which the target refuses: {}", name, *reason));
+      plan.notes.push_back(formatted("Left out {}, which the target refuses: {}", name, *reason));
     }
   }
 }
 
 /// Returns what a topic gets by default, as far as the cluster tells. Its policy may refuse such a topic.
-CreatedTopic defaultTopic(Cluster& cluster, NewTopic topic) {
+CreatedTopic defaultTopic(Cluster& cluster, const NewTopic& topic) {
   try {
     return requestTopic(cluster, topic, /*validateOnly=*/true);
   } catch (const PolicyViolationException&) {
@@ -83,7 +82,7 @@ PreparedTopic createTarget(Cluster& cluster, const Contents& source, const Targe
   TopicSettings settings = topic.configs;
   settings.insert(defaults.begin(), defaults.end());
   if (!settings.contains("retention.ms") && !options.permissions.deletion)
-    throw std::runtime_error(fmt::format(
+    throw std::runtime_error(formatted(
         "the retention of topic '{}' would be unknown. Add --config retention.ms=-1, or --allow-deletion", topic.name));
   settings.try_emplace("cleanup.policy", "delete");
   const TargetRules rules = rulesFor(settings, source, options);
@@ -91,8 +90,8 @@ PreparedTopic createTarget(Cluster& cluster, const Contents& source, const Targe
     throw std::runtime_error(hazard->message(topic.name, /*topicExists=*/false));
 
   const CreatedTopic created = requestTopic(cluster, topic, /*validateOnly=*/false);
-  say(fmt::format("Created topic '{}' with {} partition{} and replication factor {}.", topic.name, topic.partitions,
-                  pluralSuffix(source.begin), topic.replicationFactor));
+  say(formatted("Created topic '{}' with {} partition{} and replication factor {}.", topic.name, topic.partitions,
+                pluralSuffix(source.begin), topic.replicationFactor));
   for (const std::string& note : plan.notes) say(printable(note));
   return {cluster.topicIdentity(created.topicId), true, rules};
 }
@@ -103,13 +102,13 @@ void requireGivenSettings(const std::string& topic, const FoundTopic& found, con
   for (const auto& [name, value] : options.settings) {
     if (!settings.contains(name) || splitList(settings.at(name)) != splitList(value))
       throw std::runtime_error(
-          fmt::format("topic '{}' exists with another {}, and --config is only for a new topic. Change it with klamm "
-                      "configs, or remove --config",
-                      topic, name));
+          formatted("topic '{}' exists with another {}, and --config is only for a new topic. Change it with klamm "
+                    "configs, or remove --config",
+                    topic, name));
   }
   if (options.replicationFactor.value_or(found.replicationFactor) != found.replicationFactor)
-    throw std::runtime_error(fmt::format("topic '{}' exists with replication factor {}. Remove --replication-factor",
-                                         topic, found.replicationFactor));
+    throw std::runtime_error(formatted("topic '{}' exists with replication factor {}. Remove --replication-factor",
+                                       topic, found.replicationFactor));
 }
 
 PreparedTopic checkTarget(Cluster& cluster, const FoundTopic& found, const Contents& source,
@@ -118,15 +117,15 @@ PreparedTopic checkTarget(Cluster& cluster, const FoundTopic& found, const Conte
   const Permissions& permissions = options.permissions;
   if (found.partitions != source.partitions())
     throw std::runtime_error(
-        fmt::format("the partition count of topic '{}' is {}, and the source's is {}, so keys would be misplaced. Name "
-                    "a new topic, or use klamm tail --json with klamm send --json --repartition",
-                    topic, found.partitions, source.partitions()));
+        formatted("the partition count of topic '{}' is {}, and the source's is {}, so keys would be misplaced. Name "
+                  "a new topic, or use klamm tail --json with klamm send --json --repartition",
+                  topic, found.partitions, source.partitions()));
   const auto entries = cluster.describeSettings();
   if (!entries && !(permissions.deletion && permissions.newTimestamps))
     throw std::runtime_error(
-        fmt::format("this login may not read the settings of topic '{}'. Grant it DescribeConfigs, or add "
-                    "--allow-deletion and --allow-new-timestamps",
-                    topic));
+        formatted("this login may not read the settings of topic '{}'. Grant it DescribeConfigs, or add "
+                  "--allow-deletion and --allow-new-timestamps",
+                  topic));
   const TopicSettings settings = entries ? settingsOf(*entries) : options.settings;
   requireGivenSettings(topic, found, settings, options);
 
@@ -140,7 +139,7 @@ PreparedTopic checkTarget(Cluster& cluster, const FoundTopic& found, const Conte
     if (settings.contains(name) && settings.at(name) != value && !options.settings.contains(name))
       differing.push_back(name);
   if (!differing.empty() && !permissions.resume)
-    say(fmt::format("Topic '{}' differs from the source in {}.", topic, printable(joinList(differing, ", "))));
+    say(formatted("Topic '{}' differs from the source in {}.", topic, printable(joinList(differing, ", "))));
   return {found.id, false, rules};
 }
 

@@ -1,8 +1,7 @@
 #include "copy/topic_source.h"
 
-#include <fmt/format.h>
-
 #include "base/clock.h"
+#include "base/format.h"
 #include "common/terminal.h"
 #include "copy/rules.h"
 
@@ -30,7 +29,7 @@ class TopicSource : public Source {
         search_{.topic = cluster.topic(), .isBackward = false, .isReadCommitted = true} {
     const auto found = cluster_.findTopic();
     if (!found)
-      throw std::runtime_error(fmt::format("topic '{}' does not exist{}", cluster_.topic(), cluster_.suggestion()));
+      throw std::runtime_error(formatted("topic '{}' does not exist{}", cluster_.topic(), cluster_.suggestion()));
     contents_ = {.topic = cluster_.topic(),
                  .id = found->id,
                  .replicationFactor = found->replicationFactor,
@@ -47,15 +46,14 @@ class TopicSource : public Source {
       auto problems = explain(cluster_.read(reader_, search_.isReadCommitted, from.offsets, contents_.end, onRecord));
       if (!allowsGaps_ && from.offsets != contents_.end &&
           mayHaveDroppedTombstones(contents_, from.time, systemClock().wallMillis()))
-        problems.push_back(fmt::format(
+        problems.push_back(formatted(
             "Topic '{}' may have dropped tombstones that the copy lacks: its delete.retention.ms has passed. Raise "
             "that and copy to a new target, or add --resume --allow-gaps.",
             contents_.topic));
       return problems;
     } catch (const OffsetOutOfRangeException&) {
-      return {
-          fmt::format("Topic '{}' deleted records before they were copied. To go on without them, add --allow-gaps.",
-                      contents_.topic)};
+      return {formatted("Topic '{}' deleted records before they were copied. To go on without them, add --allow-gaps.",
+                        contents_.topic)};
     }
   }
 
@@ -63,7 +61,7 @@ class TopicSource : public Source {
   void readSettings() {
     const auto entries = cluster_.describeSettings();
     if (!entries)
-      throw std::runtime_error(fmt::format(
+      throw std::runtime_error(formatted(
           "this login may not read the settings of topic '{}'. Grant it DescribeConfigs, or add --without-settings",
           contents_.topic));
     for (const ConfigEntry& entry : *entries) {

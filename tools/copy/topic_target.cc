@@ -1,10 +1,9 @@
 #include "copy/topic_target.h"
 
-#include <fmt/format.h>
-
 #include <thread>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "copy/chunk.h"
 #include "copy/journal_file.h"
 #include "copy/ordered_writer.h"
@@ -72,11 +71,11 @@ class TopicTarget : public Target {
     const Offsets begins = cluster_.offsets(source_.partitions(), OffsetSpec::earliest());
     Offsets ends = cluster_.offsets(source_.partitions(), OffsetSpec::latest());
     const auto refuse = [&](std::string_view reason) {
-      throw std::runtime_error(fmt::format("topic '{}' {}", cluster_.topic(), reason));
+      throw std::runtime_error(formatted("topic '{}' {}", cluster_.topic(), reason));
     };
     if (isSameSource && !saved->isFinished)
-      refuse(fmt::format("has an unfinished copy of this source. Add --resume, or delete {} to forget that copy",
-                         file_->folder()));
+      refuse(formatted("has an unfinished copy of this source. Add --resume, or delete {} to forget that copy",
+                       file_->folder()));
     if (begins == ends) return ends;
     if (options_.permissions.resume)
       refuse(
@@ -105,9 +104,9 @@ class TopicTarget : public Target {
     }
     const auto refuse = [&](std::size_t partition) {
       throw std::runtime_error(
-          fmt::format("cannot resume, because partition {} of topic '{}' has lost records, or got some from another "
-                      "producer. Copy to a new topic",
-                      partition, cluster_.topic()));
+          formatted("cannot resume, because partition {} of topic '{}' has lost records, or got some from another "
+                    "producer. Copy to a new topic",
+                    partition, cluster_.topic()));
     };
     Offsets from = cluster_.offsets(source_.partitions(), OffsetSpec::earliest());
     for (std::size_t partition = 0; partition < from.size(); ++partition)
@@ -133,7 +132,7 @@ class TopicTarget : public Target {
       Offsets after = cluster_.logEndOffsets();
       if (stored == before && stored == after) return stored;
       if (std::chrono::steady_clock::now() > deadline)
-        throw std::runtime_error(fmt::format(
+        throw std::runtime_error(formatted(
             "cannot resume yet, because topic '{}' still gets records, or a follower lags", cluster_.topic()));
       before = std::move(after);
     }

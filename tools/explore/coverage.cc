@@ -1,11 +1,9 @@
 #include "explore/coverage.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "explore/report.h"
 
@@ -42,8 +40,8 @@ constexpr std::size_t kMaxListLength = 400;
 
 [[nodiscard]] std::string longerThan(Millis longest) {
   if (longest == Millis(0)) return "Longer faults: the longest lasted for one request.";
-  return fmt::format("Longer faults: the longest lasted {}{}.", secondsText(longest),
-                     longest < kLongFault ? ", until the program ended" : "");
+  return formatted("Longer faults: the longest lasted {}{}.", secondsText(longest),
+                   longest < kLongFault ? ", until the program ended" : "");
 }
 
 }  // namespace
@@ -75,7 +73,7 @@ Coverage::Texts Coverage::requestsLeftOut() const {
   for (const std::string& api : faultedApis()) {
     const auto [leftOut, all] =
         std::max(countLeftOut(api, first_.history, reached_), countLeftOut(api, second_, reached_));
-    if (leftOut > 0) texts.push_back(fmt::format("{} of {} {}", leftOut, all, api));
+    if (leftOut > 0) texts.push_back(formatted("{} of {} {}", leftOut, all, api));
   }
   return texts;
 }
@@ -97,9 +95,8 @@ Coverage::Texts Coverage::kindsLeftOut() const {
 std::vector<std::string> Coverage::untried() const {
   Texts lines;
   if (reached_.empty()) return lines;
-  const auto addLine = [&](fmt::format_string<std::string> line, const auto& names) {
-    if (!names.empty())
-      lines.push_back(fmt::format(line, shortened(fmt::to_string(fmt::join(names, ", ")), kMaxListLength)));
+  const auto addLine = [&](std::format_string<std::string> line, const auto& names) {
+    if (!names.empty()) lines.push_back(formatted(line, shortened(joinedWith(names, ", "), kMaxListLength)));
   };
   addLine("Errors for the writes with acks=0 to {}. They get no response, so any of them can be lost unnoticed.",
           topicsWrittenBy(first_.history, "acks=0"));
@@ -115,9 +112,9 @@ std::vector<std::string> Coverage::untried() const {
           changelogs_);
   if (idleStops_ > 0)
     lines.push_back(
-        fmt::format("Whether the service ever recovers from a failed commit: it was idle with lag, and was stopped, in "
-                    "{} of the runs.",
-                    idleStops_));
+        formatted("Whether the service ever recovers from a failed commit: it was idle with lag, and was stopped, in "
+                  "{} of the runs.",
+                  idleStops_));
   lines.push_back(longerThan(longest_));
   return lines;
 }

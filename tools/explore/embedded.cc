@@ -1,12 +1,12 @@
 // The driver for C++ tests: the steps are functions, and the cluster is embedded.
 
-#include <fmt/format.h>
 #include <klamm/broker/explore.h>
 
 #include <cstdlib>
 #include <exception>
 #include <future>
 
+#include "base/format.h"
 #include "base/process.h"
 #include "explore/explorer.h"
 #include "explore/trial.h"
@@ -60,10 +60,10 @@ class EmbeddedRun {
     Thread watchdog = startThread([&] {
       if (ended.wait_for(timeout) == std::future_status::ready) return;
       showProgress(options_,
-                   fmt::format("{}: {}; waiting for it to obey TestRun::stop", fault_.text(), hang.description));
+                   formatted("{}: {}; waiting for it to obey TestRun::stop", fault_.text(), hang.description));
       stop.request_stop();
     });
-    Failure failure{fmt::format("the {} threw an exception", name)};
+    Failure failure{formatted("the {} threw an exception", name)};
     try {
       step({kafka_, fault_.text(), stop.get_token()});
       failure = {};

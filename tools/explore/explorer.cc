@@ -1,10 +1,9 @@
 #include "explore/explorer.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace klamm::explore {
 namespace {
@@ -30,7 +29,7 @@ Explorer::Explorer(Settings settings)
       replay_(settings_.replay ? std::optional(Fault::parse(*settings_.replay)) : std::nullopt),
       repeat_(settings_.repeat.value_or(replay_ ? 1 : 3)) {
   settings_.selection.check();
-  if (repeat_ < 1 || repeat_ > kMaxRepeat) rejectOption(fmt::format("repeat must be 1 to {}", kMaxRepeat));
+  if (repeat_ < 1 || repeat_ > kMaxRepeat) rejectOption(formatted("repeat must be 1 to {}", kMaxRepeat));
   if (replay_ && settings_.separation)
     plan(*settings_.separation);
   else
@@ -63,7 +62,7 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
     coverage_.add(fault, outcome);
     RunCounts& counts = runCounts_[fault.text()];
     ++counts.runs;
-    if (counts.runs > 1) verdict += fmt::format(" (attempt {})", counts.runs);
+    if (counts.runs > 1) verdict += formatted(" (attempt {})", counts.runs);
     if (outcome.failure) {
       ++counts.failures;
       if (counts.failures == 1) addFailure(fault, outcome);
@@ -74,9 +73,8 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
     }
   }
   ++finished_;
-  return fmt::format("[{}/{}] {}: {}", finished_,
-                     isPlanned_ ? std::to_string(finished_ + running_ + queue_.size()) : "?",
-                     fault.kind == FaultKind::None ? "without a fault" : fault.text(), verdict);
+  return formatted("[{}/{}] {}: {}", finished_, isPlanned_ ? std::to_string(finished_ + running_ + queue_.size()) : "?",
+                   fault.kind == FaultKind::None ? "without a fault" : fault.text(), verdict);
 }
 
 void Explorer::addBaseline(const Fault& fault, const Outcome& outcome) {
@@ -115,8 +113,8 @@ void Explorer::plan(Separation separation) {
     report_.notes.merge(plan.notes);
   }
   if (hasSkipped)
-    report_.notes.insert(fmt::format("Skipped crashes{}, which find most bugs. To try them, {}.",
-                                     separation == Separation::None ? " and rejections" : "", settings_.howToSeparate));
+    report_.notes.insert(formatted("Skipped crashes{}, which find most bugs. To try them, {}.",
+                                   separation == Separation::None ? " and rejections" : "", settings_.howToSeparate));
   if (queue_.empty()) report_.error = {hasSkipped ? "all faults were skipped" : "no fault applies to this program"};
   if (!replay_ && !baselines_[0].hasRequests())
     report_.error = {"the program sent no request to the cluster of its run"};

@@ -1,7 +1,5 @@
 #include "explore/planner.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <klamm/exceptions.h>
 
 #include <algorithm>
@@ -12,6 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "protocol/api_table.h"
 
@@ -63,12 +62,12 @@ constexpr std::pair<std::string_view, std::string_view> kRejections[] = {
     if (row.name == name) return row.kind;
     known.push_back(row.name);
   }
-  rejectOption(fmt::format("unknown fault '{}': use {}", name, fmt::join(known, ", ")));
+  rejectOption(formatted("unknown fault '{}': use {}", name, joinedWith(known, ", ")));
 }
 
 void checkApi(std::string_view name) {
   if (std::ranges::none_of(protocol::allApis(), [&](const protocol::ApiInfo& api) { return api.name == name; }))
-    rejectOption(fmt::format("unknown API '{}': use Kafka's names, such as Produce or OffsetCommit", name));
+    rejectOption(formatted("unknown API '{}': use Kafka's names, such as Produce or OffsetCommit", name));
 }
 
 [[nodiscard]] Names clientsOf(const Requests& requests) {
@@ -101,12 +100,12 @@ class Planner {
     for (const std::string& api : apis) addApi(api);
     addFaults();
     if (points_.empty())
-      plan_.notes.insert(fmt::format("The explorer looked for {}. If the program only reads, select the API Fetch.",
-                                     fmt::join(apis, ", ")));
+      plan_.notes.insert(formatted("The explorer looked for {}. If the program only reads, select the API Fetch.",
+                                   joinedWith(apis, ", ")));
     if (leaderPoints_.empty() && isListed(selection_.faults, nameOf(FaultKind::KillLeader)))
       plan_.notes.insert("kill-leader needs a write with acks=1 to a topic with replicas on several nodes.");
     for (const std::string& client : selection_.clients)
-      if (!clientsOf(first_).contains(client)) plan_.notes.insert(fmt::format("No client has the id {}.", client));
+      if (!clientsOf(first_).contains(client)) plan_.notes.insert(formatted("No client has the id {}.", client));
     return plan_;
   }
 
@@ -116,9 +115,9 @@ class Planner {
 
   void addApi(const std::string& api) {
     const Requests sent = seriesIn(first_, {.api = api});
-    if (sent.empty() && !selection_.apis.empty()) plan_.notes.insert(fmt::format("The program sent no {}.", api));
+    if (sent.empty() && !selection_.apis.empty()) plan_.notes.insert(formatted("The program sent no {}.", api));
     if (std::ranges::any_of(sent, [](const auto& request) { return !request.fault.empty(); })) {
-      plan_.notes.insert(fmt::format("Skipped {}, because the test injects its own faults there.", api));
+      plan_.notes.insert(formatted("Skipped {}, because the test injects its own faults there.", api));
       return;
     }
     for (const std::string& client : stableNames(clientsOf(sent), clientsOf(seriesIn(second_, {.api = api})))) {
@@ -202,7 +201,7 @@ Fault Fault::parse(std::string_view text) {
     value = word.substr(word.find('=') + 1);
     isValid &= (word.starts_with("client=") || word.starts_with("topic=")) && isWord(value);
   }
-  if (!isValid) rejectOption(fmt::format("expected a fault such as 'evict Produce#2 client=billing', got '{}'", text));
+  if (!isValid) rejectOption(formatted("expected a fault such as 'evict Produce#2 client=billing', got '{}'", text));
   checkApi(fault.api);
   if (fault.isRejection() && rejectionOf(fault.api).empty()) rejectOption("cannot reject " + fault.api);
   if (fault.kind == FaultKind::KillLeader && fault.api != "Produce")
@@ -212,7 +211,7 @@ Fault Fault::parse(std::string_view text) {
 
 std::string Fault::text() const {
   const std::string_view name = nameOf(kind);
-  return kind == FaultKind::None ? std::string(name) : fmt::format("{} {}#{}{}", name, api, ordinal, filter());
+  return kind == FaultKind::None ? std::string(name) : formatted("{} {}#{}{}", name, api, ordinal, filter());
 }
 
 std::string Fault::filter() const {
@@ -238,7 +237,7 @@ void Selection::check() const {
   for (const std::string& name : faults) (void)kindNamed(name);
   for (const std::string& name : apis) checkApi(name);
   for (const std::string& name : clients)
-    if (!isWord(name)) rejectOption(fmt::format("the client id '{}' must be a single word", name));
+    if (!isWord(name)) rejectOption(formatted("the client id '{}' must be a single word", name));
 }
 
 Plan makePlan(const Requests& first, const Requests& second, const Selection& selection, const Topics& replicated) {

@@ -1,8 +1,5 @@
 #include "explore/report.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <cctype>
 #include <sstream>
@@ -10,9 +7,10 @@
 #include <variant>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
-#include "json/json.h"
+#include "json/json_text.h"
 
 namespace klamm::explore {
 namespace {
@@ -145,7 +143,7 @@ constexpr FaultWording kWordings[] = {
 
 [[nodiscard]] std::string ordinalText(int number) {
   constexpr const char* kEndings[] = {"th", "st", "nd", "rd"};
-  return fmt::format("{}{}", number, kEndings[number % 10 > 3 || number / 10 % 10 == 1 ? 0 : number % 10]);
+  return formatted("{}{}", number, kEndings[number % 10 > 3 || number / 10 % 10 == 1 ? 0 : number % 10]);
 }
 
 /// Removes colours and other control characters, and shortens the line.
@@ -179,7 +177,7 @@ constexpr FaultWording kWordings[] = {
     const auto gap = lines.erase(lines.begin() + 4, lines.end() - (kOutputLines - 4));
     *gap = "...";
   }
-  return fmt::to_string(fmt::join(lines, "\n"));
+  return joinedWith(lines, "\n");
 }
 
 [[nodiscard]] std::string quotedOutput(const std::string& excerpt) {
@@ -193,7 +191,7 @@ constexpr FaultWording kWordings[] = {
   Lines parts = request.topics;
   if (parts.empty() && !request.group.empty()) parts.push_back("group " + request.group);
   if (!request.detail.empty()) parts.push_back(request.detail);
-  return shortened(plainLine(fmt::to_string(fmt::join(parts, ", "))), 60);
+  return shortened(plainLine(joinedWith(parts, ", ")), 60);
 }
 
 [[nodiscard]] bool isLeave(const RecordedRequest& request) {
@@ -217,18 +215,20 @@ constexpr FaultWording kWordings[] = {
 }
 
 [[nodiscard]] std::string summaryOf(const Fault& fault, const Outcome& outcome) {
-  if (fault.kind == FaultKind::None) return fmt::format("Without a fault, {}.", outcome.failure.description);
-  if (!outcome.isReached) return fmt::format("The fault was not reached, but {}.", outcome.failure.description);
+  if (fault.kind == FaultKind::None) return formatted("Without a fault, {}.", outcome.failure.description);
+  if (!outcome.isReached) return formatted("The fault was not reached, but {}.", outcome.failure.description);
   const RecordedRequest hit = fault.firstHitIn(outcome.history).value_or(RecordedRequest());
   std::string request = ordinalText(fault.ordinal) + " " + fault.api;
   if (!subjectOf(hit).empty()) request += " (" + subjectOf(hit) + ")";
+  const std::string_view done = fault.api == "Produce" ? "stored" : "applied";
+  const auto rejection = rejectionOf(fault.api);
+  const std::string seconds = secondsText(outcome.faultDuration);
   std::string summary =
-      fmt::format(fmt::runtime(wordingOf(fault).clause), request, fault.api == "Produce" ? "stored" : "applied",
-                  hit.node, rejectionOf(fault.api), secondsText(outcome.faultDuration));
-  summary += fmt::format(", and {}.", outcome.failure.description);
+      formatArguments(wordingOf(fault).clause, std::make_format_args(request, done, hit.node, rejection, seconds));
+  summary += formatted(", and {}.", outcome.failure.description);
   if (const RecordedRequest* eviction = evictionIn(fault, outcome))
-    summary += fmt::format(" During the fault, the program was evicted from group {}{}.", plainLine(eviction->group),
-                           isLeave(*eviction) ? " or left it" : "");
+    summary += formatted(" During the fault, the program was evicted from group {}{}.", plainLine(eviction->group),
+                         isLeave(*eviction) ? " or left it" : "");
   return summary;
 }
 
@@ -243,7 +243,7 @@ constexpr FaultWording kWordings[] = {
   for (std::size_t at = 0; at < lines.size();) {
     const auto next = kept.lower_bound(at);
     const std::size_t omitted = std::min(next == kept.end() ? lines.size() : *next, lines.size()) - at;
-    shown.push_back(omitted > 1 ? fmt::format("{:11}({} more)", "", omitted) : lines[at]);
+    shown.push_back(omitted > 1 ? formatted("{:11}({} more)", "", omitted) : lines[at]);
     at += std::max<std::size_t>(omitted, 1);
   }
   return shown;
@@ -277,7 +277,7 @@ using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
   };
   const std::vector<TimelineEntry> entries = entriesOf(outcome);
   const auto addLine = [&](std::int64_t time, const std::string& text) {
-    lines.push_back(plainLine(fmt::format("{:>6} ms  {}", time - timeOf(entries.front()), text)));
+    lines.push_back(plainLine(formatted("{:>6} ms  {}", time - timeOf(entries.front()), text)));
   };
   bool hasHit = false;
   int ordinal = 0;
@@ -293,14 +293,14 @@ using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
     std::string name = request.api;
     if (fault.counts(request)) {
       ++ordinal;
-      name = fmt::format("{}#{}", fault.api, ordinal);
+      name = formatted("{}#{}", fault.api, ordinal);
     }
-    std::string text = fmt::format("{:<17} {}: {}", name, shortened(request.clientId, 30), subjectOf(request));
+    std::string text = formatted("{:<17} {}: {}", name, shortened(request.clientId, 30), subjectOf(request));
     if (!request.error.empty()) text += " -> " + request.error;
     if (fault.hits(request) && !hasHit) {
       hasHit = true;
       keep(kLinesBefore, kLinesAfter);
-      text += fmt::format("   <== {}", wordingOf(fault).mark);
+      text += formatted("   <== {}", wordingOf(fault).mark);
     } else if (fault.hits(request) && fault.kind == FaultKind::CrashInHang) {
       text += "   <== hangs too";
     }
@@ -314,32 +314,30 @@ using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
   return abridged(lines, kept);
 }
 
-[[nodiscard]] std::string runsText(int count) { return fmt::format("{} run{}", count, count == 1 ? "" : "s"); }
+[[nodiscard]] std::string runsText(int count) { return formatted("{} run{}", count, count == 1 ? "" : "s"); }
 
 [[nodiscard]] std::string detailsOf(const Finding& finding) {
   std::string text = quotedOutput(finding.failure.output) + "\n";
   for (const std::string& line : finding.timeline) text += "   " + line + "\n";
   if (!finding.timeline.empty()) text += "\n";
-  if (!finding.hint.empty()) text += fmt::format("   Hint: {}\n", finding.hint);
-  const std::string similar = fmt::to_string(fmt::join(finding.similar, ", "));
-  if (!similar.empty()) text += fmt::format("   Also fails with: {}\n", shortened(similar, 200));
-  const std::string count = fmt::format("Fails in {} of {} runs. ", finding.failures, finding.attempts);
-  return text + fmt::format("   {}To replay it:\n     {}\n", finding.attempts > 1 ? count : "", finding.replay);
+  if (!finding.hint.empty()) text += formatted("   Hint: {}\n", finding.hint);
+  const std::string similar = joinedWith(finding.similar, ", ");
+  if (!similar.empty()) text += formatted("   Also fails with: {}\n", shortened(similar, 200));
+  const std::string count = formatted("Fails in {} of {} runs. ", finding.failures, finding.attempts);
+  return text + formatted("   {}To replay it:\n     {}\n", finding.attempts > 1 ? count : "", finding.replay);
 }
 
-[[nodiscard]] std::string jsonList(const auto& texts) {
-  Lines items;
-  for (const std::string& text : texts) items.push_back(jsonString(text));
-  return fmt::format("[{}]", fmt::join(items, ","));
-}
-
-[[nodiscard]] std::string jsonOf(const Finding& finding) {
-  return fmt::format(R"({{"fault":{},"summary":{},"failure":{},"output":{},"timeline":{},"hint":{},"replay":{},)"
-                     R"("failures":{},"attempts":{},"similar":{}}})",
-                     jsonString(finding.fault.text()), jsonString(finding.summary),
-                     jsonString(finding.failure.description), jsonString(finding.failure.output),
-                     jsonList(finding.timeline), jsonString(finding.hint), jsonString(finding.replay), finding.failures,
-                     finding.attempts, jsonList(finding.similar));
+[[nodiscard]] JsonText jsonOf(const Finding& finding) {
+  return JsonText::object({{"fault", finding.fault.text()},
+                           {"summary", finding.summary},
+                           {"failure", finding.failure.description},
+                           {"output", finding.failure.output},
+                           {"timeline", JsonText::array(finding.timeline)},
+                           {"hint", finding.hint},
+                           {"replay", finding.replay},
+                           {"failures", finding.failures},
+                           {"attempts", finding.attempts},
+                           {"similar", JsonText::array(finding.similar)}});
 }
 
 }  // namespace
@@ -357,33 +355,38 @@ Finding::Finding(const Fault& cause, const Outcome& outcome)
 std::string Report::text() const {
   std::string text;
   for (std::size_t i = 0; i < findings.size(); ++i)
-    text += fmt::format("{}. {}\n{}\n", i + 1, findings[i].summary, detailsOf(findings[i]));
+    text += formatted("{}. {}\n{}\n", i + 1, findings[i].summary, detailsOf(findings[i]));
   if (error)
-    text += fmt::format("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete",
-                        error.description, baseline ? detailsOf(*baseline) : quotedOutput(excerptOf(error.output)));
+    text += formatted("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete",
+                      error.description, baseline ? detailsOf(*baseline) : quotedOutput(excerptOf(error.output)));
   if (!unreached.empty()) text += "Not reached, so neither passed nor failed (the number of requests can vary):\n";
   for (const std::string& fault : unreached) text += "   " + fault + "\n";
-  if (exitCode() == 0 && !untried.empty()) text += fmt::format("Not tried:\n   {}\n", fmt::join(untried, "\n   "));
+  if (exitCode() == 0 && !untried.empty()) text += formatted("Not tried:\n   {}\n", joinedWith(untried, "\n   "));
   for (const std::string& note : notes) text += note + "\n";
   if (runs == 0) return text;
-  return text + fmt::format("{}, {} failed{}\n", runsText(runs), failed,
-                            unreached.empty() ? "" : fmt::format(", {} not reached", unreached.size()));
+  return text + formatted("{}, {} failed{}\n", runsText(runs), failed,
+                          unreached.empty() ? "" : formatted(", {} not reached", unreached.size()));
 }
 
 std::string Report::json() const {
   constexpr const char* kResults[] = {"passed", "failed", "unexplored"};
-  Lines items;
+  std::vector<JsonText> items;
   for (const Finding& finding : findings) items.push_back(jsonOf(finding));
-  return fmt::format(R"({{"result":"{}","runs":{},"failed":{},"findings":[{}],"unreached":{},"untried":{},)"
-                     R"("notes":{},"error":{}}})",
-                     kResults[exitCode()], runs, failed, fmt::join(items, ","), jsonList(unreached), jsonList(untried),
-                     jsonList(notes),
-                     error ? jsonString(trimmed(error.description + "\n" + excerptOf(error.output))) : "null");
+  const JsonText cause = error ? JsonText(trimmed(error.description + "\n" + excerptOf(error.output))) : nullptr;
+  return JsonText::object({{"result", kResults[exitCode()]},
+                           {"runs", runs},
+                           {"failed", failed},
+                           {"findings", JsonText::array(items)},
+                           {"unreached", JsonText::array(unreached)},
+                           {"untried", JsonText::array(untried)},
+                           {"notes", JsonText::array(notes)},
+                           {"error", cause}})
+      .text();
 }
 
 std::string secondsText(Millis time) {
   const double seconds = std::chrono::duration<double>(time).count();
-  return seconds < 10 ? fmt::format("{:.2g} s", seconds) : fmt::format("{:.0f} s", seconds);
+  return seconds < 10 ? formatted("{:.2g} s", seconds) : formatted("{:.0f} s", seconds);
 }
 
 std::string shellWord(std::string_view word) {

@@ -1,7 +1,5 @@
 #include "explore/trial.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <klamm/admin.h>
 #include <klamm/exceptions.h>
 
@@ -10,6 +8,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/process.h"
 #include "explore/report.h"
 #include "faults/fault_table.h"
@@ -88,14 +87,14 @@ Config ownClient(const std::map<std::string, std::string>& connection) {
 }
 
 std::string hangOf(std::string_view step, Millis timeout) {
-  return fmt::format("the {} was still running after {:g} s", step, std::chrono::duration<double>(timeout).count());
+  return formatted("the {} was still running after {:g} s", step, std::chrono::duration<double>(timeout).count());
 }
 
 void Trial::runGuarded(const std::function<void()>& commands) {
   try {
     if (!outcome_.error) commands();
   } catch (const std::exception& error) {
-    outcome_.error = {fmt::format("a command to the cluster failed in the run '{}'", fault_.text()), error.what()};
+    outcome_.error = {formatted("a command to the cluster failed in the run '{}'", fault_.text()), error.what()};
   }
 }
 
@@ -121,9 +120,9 @@ void Trial::arm() {
   const auto seen = std::ranges::count_if(requests_, [this](const auto& entry) { return fault_.counts(entry.second); });
   isArmed_ = !outcome_.isReached && seen < fault_.ordinal;
   if (!isArmed_) return;
-  cluster_.runScenario(fmt::format("{} {} {} skip={} count={}{}", commandOf(fault_), fault_.api,
-                                   fault_.isRejection() ? rejectionOf(fault_.api) : "", fault_.ordinal - 1 - seen,
-                                   fault_.isLong() ? "all" : "1", fault_.filter()));
+  cluster_.runScenario(formatted("{} {} {} skip={} count={}{}", commandOf(fault_), fault_.api,
+                                 fault_.isRejection() ? rejectionOf(fault_.api) : "", fault_.ordinal - 1 - seen,
+                                 fault_.isLong() ? "all" : "1", fault_.filter()));
 }
 
 void Trial::watch() {
@@ -173,9 +172,9 @@ void Trial::close() {
 void Trial::endLongFault() {
   KLAMM_CHECK(fault_.isLong());
   outcome_.faultDuration = Millis(systemClock().wallMillis() - lastingSince_);
-  addEvent(fmt::format("the {} after {}{}", fault_.isCrash() ? "hanging requests are dropped" : "rejections end",
-                       secondsText(outcome_.faultDuration),
-                       isOpen_ || isCrashDue_ ? "" : ", because the program has ended"));
+  addEvent(formatted("the {} after {}{}", fault_.isCrash() ? "hanging requests are dropped" : "rejections end",
+                     secondsText(outcome_.faultDuration),
+                     isOpen_ || isCrashDue_ ? "" : ", because the program has ended"));
   cluster_.release(fault_.api);
   isArmed_ = false;
   hasLongFaultEnded_ = true;
@@ -218,7 +217,7 @@ void Trial::evict() {
   refresh();
   outcome_.isReached = expireMembers();
   if (std::ranges::any_of(requests_, [](const auto& entry) { return entry.second.api == "ShareFetch"; })) {
-    addEvent(fmt::format("{} pass for the cluster, which ends the program's locks", secondsText(kLongestLock)));
+    addEvent(formatted("{} pass for the cluster, which ends the program's locks", secondsText(kLongestLock)));
     cluster_.advance(kLongestLock);
   }
   cluster_.release(fault_.api);
@@ -235,12 +234,12 @@ void Trial::killLeader(int node) {
     cluster_.release(fault_.api);
     return;
   }
-  addEvent(fmt::format("node {} is cut off from its followers ({}), and only then gets the write", node,
-                       fmt::join(followers, ", ")));
+  addEvent(formatted("node {} is cut off from its followers ({}), and only then gets the write", node,
+                     joinedWith(followers, ", ")));
   std::string healing;
   for (const int follower : followers) {
     cluster_.cut(node, follower);
-    healing += fmt::format("heal-link {} {}\n", node, follower);
+    healing += formatted("heal-link {} {}\n", node, follower);
   }
   cluster_.release(fault_.api);
   std::this_thread::sleep_for(kTimeToAcknowledge);
@@ -252,8 +251,8 @@ void Trial::killLeader(int node) {
 
 /// The node must come back, because it may have the only replica of a partition.
 void Trial::killAndRestart(int node, std::string_view commandsBetween) {
-  addEvent(fmt::format("node {} is killed and restarted", node));
-  cluster_.runScenario(fmt::format("kill {0}\n{1}\nrestart {0}", node, commandsBetween));
+  addEvent(formatted("node {} is killed and restarted", node));
+  cluster_.runScenario(formatted("kill {0}\n{1}\nrestart {0}", node, commandsBetween));
 }
 
 bool Trial::expireMembers() {
@@ -265,7 +264,7 @@ bool Trial::expireMembers() {
     note(
         "Members cannot be removed from a group whose id is not a single word, so a restart waits for their sessions.");
   for (const auto& [group, clients] : members) {
-    addEvent(fmt::format("any sessions{} in group {} expire", clients.contains("") ? "" : " of the program", group));
+    addEvent(formatted("any sessions{} in group {} expire", clients.contains("") ? "" : " of the program", group));
     for (const std::string& client : clients) cluster_.expireMembers(group, client);
   }
   return !members.empty();
@@ -280,8 +279,8 @@ void Trial::abortLeftTransactions() {
     const std::string& id = listed.transactionalId;
     const TransactionDescription transaction = admin.describeTransactions({id}).values.at(id).get();
     if (transaction.state != "Ongoing" || !transactions_.contains(transaction.startTimestamp.value_or(0))) continue;
-    addEvent(fmt::format("the open transaction of {} is aborted, as after its timeout of {}", id,
-                         secondsText(transaction.timeout)));
+    addEvent(formatted("the open transaction of {} is aborted, as after its timeout of {}", id,
+                       secondsText(transaction.timeout)));
     admin.forceTerminateTransaction(id).get();
     hasAborted = true;
   }
@@ -324,7 +323,7 @@ Failure Trial::supervise(Separation separation, Millis timeout, const std::funct
       if (!needsRestart && transactions_.mayBeOpen()) abortLeftTransactions();
       if (transactions_.usesTransactions()) cluster_.advance(Millis(0));  // waits for the markers, for the check
     });
-    if (failure && restarts == kMaxRestarts) failure.description += fmt::format(" even after {} restarts", restarts);
+    if (failure && restarts == kMaxRestarts) failure.description += formatted(" even after {} restarts", restarts);
     outcome_.wasHitWhileStopping |= !needsRestart && wasHitWhileStopping();
     if (!needsRestart || outcome_.error) return failure;
     transactions_.leaveAt(systemClock().wallMillis());
@@ -337,7 +336,7 @@ Requests Trial::readJournal(std::int64_t after) {
     try {
       return cluster_.requests({}, after);
     } catch (const IllegalStateException&) {
-      const std::string lines = cluster_.runScenario(fmt::format("requests api=EndTxn after={}", after));
+      const std::string lines = cluster_.runScenario(formatted("requests api=EndTxn after={}", after));
       if (!lines.starts_with(kLost)) throw;
       after = std::stoll(lines.substr(kLost.size())) + margin;
     }
@@ -402,7 +401,7 @@ void Trial::addStop(StopReason stop, std::string_view reason, const Topics& chan
   stop_ = std::max(stop_, stop);
   stoppedAt_ = systemClock().wallMillis();
   changelogs_.insert(changelogs.begin(), changelogs.end());
-  addEvent(fmt::format("the program gets SIGTERM, because {}", reason));
+  addEvent(formatted("the program gets SIGTERM, because {}", reason));
 }
 
 void Trial::note(std::string sentence) {

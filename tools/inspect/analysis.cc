@@ -1,10 +1,9 @@
 #include "inspect/analysis.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "common/lists.h"
 
 namespace klamm::tools::inspect {
@@ -18,16 +17,16 @@ constexpr Millis kLongestGap{10'000};
 std::string spanText(Duration span) {
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(span).count();
   if (seconds < 1) return "less than 1 s";
-  if (seconds < 120) return fmt::format("{} s", seconds);
+  if (seconds < 120) return formatted("{} s", seconds);
   const auto minutes = seconds / 60, hours = minutes / 60;
-  if (minutes < 120) return fmt::format("{} min", minutes);
-  return hours < 48 ? fmt::format("{} h", hours) : fmt::format("{} days", hours / 24);
+  if (minutes < 120) return formatted("{} min", minutes);
+  return hours < 48 ? formatted("{} h", hours) : formatted("{} days", hours / 24);
 }
 
 std::string firstFew(TopicPartitions partitions) {
   const std::size_t all = partitions.size();
   partitions.resize(std::min<std::size_t>(all, 3));
-  return joinList(partitions, ", ") + (all > 3 ? fmt::format(" and {} more", all - 3) : "");
+  return joinList(partitions, ", ") + (all > 3 ? formatted(" and {} more", all - 3) : "");
 }
 
 /// Returns how far `to` is past `from`. Offsets go back after a truncation or a reset, which counts as 0.
@@ -101,9 +100,9 @@ bool isHeldBack(const GroupPartition& consumed, const PartitionStatus& partition
 
 std::string transactionText(const std::optional<OpenTransaction>& open) {
   if (!open) return "An open transaction";
-  if (open->transactionalId.empty()) return fmt::format("An open transaction of producer {}", open->producerId);
-  return fmt::format("The transaction of '{}', {},", open->transactionalId,
-                     open->age ? "open for " + spanText(*open->age) : "still open");
+  if (open->transactionalId.empty()) return formatted("An open transaction of producer {}", open->producerId);
+  return formatted("The transaction of '{}', {},", open->transactionalId,
+                   open->age ? "open for " + spanText(*open->age) : "still open");
 }
 
 /// Returns the most specific reason why a group does not read a partition. The text lacks the partition's name.
@@ -111,12 +110,12 @@ std::optional<Finding> obstacleOf(const GroupStatus& group, const GroupPartition
                                   const PartitionStatus& partition, const PartitionStatus* before) {
   if (!partition.leader) return Finding{"no-leader", "There is no leader for"};
   if (!partition.highWatermark)
-    return Finding{"leader-unavailable", fmt::format("The leader, node {}, reports no offsets for", *partition.leader)};
+    return Finding{"leader-unavailable", formatted("The leader, node {}, reports no offsets for", *partition.leader)};
   if (!consumed.error.empty())
-    return Finding{"no-share-state", fmt::format("The broker cannot read the group's state ({}) for", consumed.error)};
+    return Finding{"no-share-state", formatted("The broker cannot read the group's state ({}) for", consumed.error)};
   if (consumed.committed > partition.highWatermark)
     return Finding{"out-of-range",
-                   fmt::format("The {} offset is past the end of", group.isShareGroup() ? "start" : "committed")};
+                   formatted("The {} offset is past the end of", group.isShareGroup() ? "start" : "committed")};
   // Uses the lag, because a share group may have finished the records after its start offset.
   if (partition.logStartOffset && consumed.lag > offsetDistance(partition.logStartOffset, partition.highWatermark))
     return Finding{"out-of-range", "Records were deleted before the group read them from"};
@@ -134,7 +133,7 @@ void explainMembership(GroupStatus& group, Duration rebalancingFor) {
   if (group.isRebalancing()) {
     std::string text = rebalancingFor < Millis(1000)
                            ? "The group is rebalancing."
-                           : fmt::format("The group has been rebalancing for at least {}.", spanText(rebalancingFor));
+                           : formatted("The group has been rebalancing for at least {}.", spanText(rebalancingFor));
     if (group.state == "PreparingRebalance") text += " It waits for all members to join.";
     if (group.state == "CompletingRebalance") text += " It waits for the assignment from the group's leader.";
     if (group.state == "Reconciling") text += " It waits for members to release or accept partitions.";
@@ -167,13 +166,13 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
     }
   }
   for (const auto& [obstacle, partitions] : byObstacle)
-    group.findings.push_back({obstacle.first, fmt::format("{} {}.", obstacle.second, firstFew(partitions))});
+    group.findings.push_back({obstacle.first, formatted("{} {}.", obstacle.second, firstFew(partitions))});
   const char* hint = mayBeMarkers ? " A lag of 1 may be only a transaction marker." : "";
   if (group.isShareGroup()) hint = " A member may still hold the lock of the oldest record.";
   if (!stalled.empty())
     group.findings.push_back(
-        {"no-progress", fmt::format("The group lags on {}, and its offsets there have not moved for at least {}.{}",
-                                    firstFew(stalled), spanText(stalledFor), hint)});
+        {"no-progress", formatted("The group lags on {}, and its offsets there have not moved for at least {}.{}",
+                                  firstFew(stalled), spanText(stalledFor), hint)});
 }
 
 }  // namespace

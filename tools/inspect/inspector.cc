@@ -1,6 +1,5 @@
 #include "inspect/inspector.h"
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/client_log.h"
 #include "common/lists.h"
@@ -37,7 +37,7 @@ Admin quietAdmin(const Config& given, Millis timeout, bool warns) {
   const auto isStarting = std::make_shared<std::atomic<bool>>(warns);
   // The I/O thread may already fail to connect while the constructor runs.
   const auto log = [isStarting, caller = std::this_thread::get_id()](LogLevel, std::string_view line) {
-    if (*isStarting && std::this_thread::get_id() == caller) say(fmt::format("warning: {}", line));
+    if (*isStarting && std::this_thread::get_id() == caller) say(formatted("warning: {}", line));
   };
   if (!config.hasLogger()) config = withWarnings(config, log);
   Admin admin(config);
@@ -114,23 +114,23 @@ void failGroup(GroupStatus& group, const Error& error) {
   if (!error.retriable()) return;
   const char* others = group.isShareGroup() ? ", or a node that it must ask," : "";
   group.findings.push_back(
-      {"no-coordinator", fmt::format("The group's coordinator{} is not available: {}.", others, group.error)});
+      {"no-coordinator", formatted("The group's coordinator{} is not available: {}.", others, group.error)});
 }
 
 /// Waits for a pair of results, the descriptions and the offsets. Returns the last error.
 template <class Results>
-Error fillGroups(std::map<std::string, GroupStatus>& groups, const Results& results, const Snapshot& snapshot) {
-  Error last;
+Status fillGroups(std::map<std::string, GroupStatus>& groups, const Results& results, const Snapshot& snapshot) {
+  Status last;
   for (const auto& entry : results.first.values) {
     const std::string& id = entry.first;
-    const Error error = whenDone(entry.second, [&](const auto& description) {
+    const Status filled = whenDone(entry.second, [&](const auto& description) {
       fillGroup(groups.at(id), description, results.second.values.at(id).get(), snapshot);
     });
-    if (error.code() == ErrorCode::GroupIdNotFound) {
+    if (errorCodeOf(filled) == ErrorCode::GroupIdNotFound) {
       groups.erase(id);
-    } else if (error) {
-      last = error;
-      failGroup(groups.at(id), error);
+    } else if (!filled) {
+      last = filled;
+      failGroup(groups.at(id), filled.error());
     }
   }
   return last;
@@ -170,9 +170,9 @@ class Inspector::State {
 
  private:
   std::string read(const Scope& scope);
-  Error readTopics();
+  Status readTopics();
   void readConfigs(const Scope& scope);
-  Error listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups);
+  Status listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups);
   void describeGroups(std::map<std::string, GroupStatus>& groups);
   void readGroups(const Scope& scope);
   void readOffsets(const Scope& scope);
@@ -187,7 +187,7 @@ class Inspector::State {
   }
   /// Keeps only the first warning about each subject.
   void warn(std::string_view subject, const Error& error) {
-    const std::string start = fmt::format("cannot read {}: ", subject);
+    const std::string start = formatted("cannot read {}: ", subject);
     auto& all = snapshot_.warnings;
     if (error &&
         std::none_of(all.begin(), all.end(), [&](const std::string& warning) { return warning.starts_with(start); }))
@@ -203,7 +203,7 @@ class Inspector::State {
       if (const std::string address = nodes_.addressOf(node); !address.empty())
         calls.try_emplace(node, address, start(node, items, optionsFor(address, items.size() / kPerTimeout)));
     for (auto& [node, call] : calls) {
-      const Error error = finish(node, call.second);
+      const Error error = finish(node, call.second).error_or({});
       if (!kIsForCoordinators) nodes_.report(call.first, error);
       if (kIsForCoordinators && error.code() == ErrorCode::RequestTimedOut) coordinators_[node].isStalled = true;
       warn(subject, error);
@@ -211,12 +211,12 @@ class Inspector::State {
   }
   /// Passes each key and value of a result to `use`. Returns the last error.
   template <class Key, class T, class Use>
-  static Error forValues(const AdminResult<Key, T>& result, Use use) {
-    Error last;
+  static Status forValues(const AdminResult<Key, T>& result, Use use) {
+    Status last;
     result.all.wait();
     for (const auto& entry : result.values)
-      if (Error error = whenDone(entry.second, [&](const T& value) { use(entry.first, value); }))
-        last = std::move(error);
+      if (Status used = whenDone(entry.second, [&](const T& value) { use(entry.first, value); }); !used)
+        last = std::move(used);
     return last;
   }
   enum class Position { LogStart, HighWatermark, LastStable, LogEnd };
@@ -281,11 +281,12 @@ std::string Inspector::State::read(const Scope& scope) {
     if (std::string error = nodes_.refresh(); !error.empty()) return error;
     if (std::string warning = nodes_.refreshQuorum(); !warning.empty())
       snapshot_.warnings.push_back(std::move(warning));
-    const Error error = readTopics();
-    if (!error) break;
-    nodes_.report(nodes_.source(), error);
+    const Status status = readTopics();
+    if (status) break;
+    nodes_.report(nodes_.source(), status.error());
     metadataTimeouts_ = 2;
-    if (attempt == 2) return fmt::format("cannot read the topics from {}: {}", nodes_.source(), causeText(error));
+    if (attempt == 2)
+      return formatted("cannot read the topics from {}: {}", nodes_.source(), causeText(status.error()));
   }
   readConfigs(scope);
   readGroups(scope);  // before the end offsets, or a group could appear to be past them
@@ -296,12 +297,11 @@ std::string Inspector::State::read(const Scope& scope) {
   return {};
 }
 
-Error Inspector::State::readTopics() {
+Status Inspector::State::readTopics() {
   const DescribeOptions options = optionsFor(nodes_.source(), metadataTimeouts_);
   const ListTopicsOptions withInternal{.timeout = options.timeout, .listInternal = true, .address = options.address};
   std::map<std::string, TopicListing> listed;
-  if (Error error = whenDone(admin_.listTopics(withInternal), [&](auto found) { listed = std::move(found); }))
-    return error;
+  KLAMM_TRY(whenDone(admin_.listTopics(withInternal), [&](auto found) { listed = std::move(found); }));
   std::vector<std::string> ids;
   for (const auto& [name, topic] : listed)
     if (!topic.topicId.empty()) ids.push_back(topic.topicId);
@@ -311,13 +311,14 @@ Error Inspector::State::readTopics() {
     partitions += topic.partitions.size();
   };
   // Describing by id takes one request instead of pages, but needs Kafka 3.1.
-  Error error = ErrorCode::UnsupportedVersion;
-  if (ids.size() == listed.size()) error = forValues(admin_.describeTopicsById(std::move(ids), options), add);
-  if (error.code() == ErrorCode::UnsupportedVersion)
-    error = forValues(admin_.describeTopics(keyList(listed), options), add);
+  Status described = fail(ErrorCode::UnsupportedVersion);
+  if (ids.size() == listed.size()) described = forValues(admin_.describeTopicsById(std::move(ids), options), add);
+  if (errorCodeOf(described) == ErrorCode::UnsupportedVersion)
+    described = forValues(admin_.describeTopics(keyList(listed), options), add);
   std::sort(snapshot_.topics.begin(), snapshot_.topics.end(), [](auto& a, auto& b) { return a.name < b.name; });
   metadataTimeouts_ = partitions / kPartitionsPerTimeout;
-  if (error.code() == ErrorCode::RequestTimedOut || error.code() == ErrorCode::NetworkException) return error;
+  const Error error = described.error_or({});
+  if (error.code() == ErrorCode::RequestTimedOut || error.code() == ErrorCode::NetworkException) return described;
   const bool wasDeleted =
       error.code() == ErrorCode::UnknownTopicId || error.code() == ErrorCode::UnknownTopicOrPartition;
   if (!wasDeleted) warn("some topics", error);
@@ -339,13 +340,16 @@ void Inspector::State::readConfigs(const Scope& scope) {
   for (const auto& batch : batches) {
     const DescribeOptions limits = optionsFor(nodes_.source(), batch.size() / kNamesPerTimeout);
     const auto result = admin_.describeConfigs(keyList(batch), {.timeout = limits.timeout, .address = limits.address});
-    const Error error = forValues(result, [&](const ConfigResource& resource, const std::vector<ConfigEntry>& entries) {
-      TopicStatus& topic = *batch.at(resource);
-      if (scope.replicasOf.contains(topic.name)) topic.configs = entries;
-      for (const ConfigEntry& entry : entries)
-        if (entry.name == "min.insync.replicas") topic.minIsr = parseDecimal<std::int32_t>(entry.value.value_or(""));
-      if (topic.minIsr) minIsr_[topic.id + topic.name] = *topic.minIsr;
-    });
+    const Status status =
+        forValues(result, [&](const ConfigResource& resource, const std::vector<ConfigEntry>& entries) {
+          TopicStatus& topic = *batch.at(resource);
+          if (scope.replicasOf.contains(topic.name)) topic.configs = entries;
+          for (const ConfigEntry& entry : entries)
+            if (entry.name == "min.insync.replicas")
+              topic.minIsr = parseDecimal<std::int32_t>(entry.value.value_or(""));
+          if (topic.minIsr) minIsr_[topic.id + topic.name] = *topic.minIsr;
+        });
+    const Error error = status.error_or({});
     nodes_.report(nodes_.source(), error);
     warn("the settings of some topics", error);
     if (error.code() == ErrorCode::RequestTimedOut) return;
@@ -353,10 +357,10 @@ void Inspector::State::readConfigs(const Scope& scope) {
 }
 
 /// Finds the groups with their coordinators. Returns why some may be missing.
-Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups) {
-  Error listingError;
+Status Inspector::State::listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups) {
+  Status status;
   const auto missing = [&](std::string reason) {
-    listingError = Error(ErrorCode::CoordinatorNotAvailable, std::move(reason));
+    status = fail(ErrorCode::CoordinatorNotAvailable, std::move(reason));
   };
   if (const TopicStatus* offsets = snapshot_.topic("__consumer_offsets"))
     for (const PartitionStatus& partition : offsets->partitions)
@@ -365,12 +369,13 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
   for (const std::int32_t node : nodes_.activeBrokers()) {  // if two claim a group, the newer metadata wins
     const std::string address = nodes_.addressOf(node);
     if (address.empty()) {
-      missing(fmt::format("node {} does not respond", node));
+      missing(formatted("node {} does not respond", node));
       continue;
     }
     Coordinator& coordinator = coordinators_[node];
     if (hasResult(coordinator.listing))  // it is old, but shows whether the coordinator is back
-      coordinator.isStalled = whenDone(std::exchange(coordinator.listing, {}), [](const auto&) {}).retriable();
+      coordinator.isStalled =
+          isRetriable(errorCodeOf(whenDone(std::exchange(coordinator.listing, {}), [](const auto&) {})));
     if (!coordinator.listing.valid())
       coordinator.listing = coordinatorAdmin_.listGroups({.timeout = longTimeout(timeout_), .address = address});
     queried.push_back(node);
@@ -382,10 +387,10 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
         start + (coordinator.isStalled ? kWaitAfterFailure : nodes_.responseTimeout(coordinator.respondedAt)));
     coordinator.isStalled = !hasResult(coordinator.listing);
     if (coordinator.isStalled) {
-      missing(fmt::format("node {} has not listed its groups; it may be waiting for another replica", node));
+      missing(formatted("node {} has not listed its groups; it may be waiting for another replica", node));
       continue;
     }
-    const Error error = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
+    const Status read = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
       coordinator.respondedAt = start;
       for (const GroupListing& listing : listed) {
         const bool hasLag =
@@ -395,9 +400,9 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
                              GroupStatus{.id = listing.groupId, .type = listing.type, .coordinator = node});
       }
     });
-    if (error) missing(fmt::format("node {}: {}", node, causeText(error)));
+    if (!read) missing(formatted("node {}: {}", node, causeText(read.error())));
   }
-  return listingError;
+  return status;
 }
 
 void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups) {
@@ -411,8 +416,8 @@ void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups
                      shareAdmin_.listShareGroupOffsets(withAllPartitions(ids), options)};
   };
   queryNodes("some groups", shareWork, startShare, [&](std::int32_t, const auto& results) {
-    warn("some groups", fillGroups(groups, results, snapshot_));
-    return Error();  // a timeout does not show that this node is stalled
+    warn("some groups", fillGroups(groups, results, snapshot_).error_or({}));
+    return Status();  // a timeout does not show that this node is stalled
   });
   const auto start = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
     return std::pair{coordinatorAdmin_.describeConsumerGroups(ids, options),
@@ -426,7 +431,7 @@ void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups
 void Inspector::State::readGroups(const Scope& scope) {
   if (scope.groups && scope.groups->empty()) return;
   std::map<std::string, GroupStatus> groups;
-  const Error listingError = listGroups(scope, groups);
+  const Error listingError = listGroups(scope, groups).error_or({});
   describeGroups(groups);
   std::vector<std::string> unlisted;
   for (const std::string& id : scope.groups ? *scope.groups : knownGroups_)
@@ -441,8 +446,9 @@ void Inspector::State::readGroups(const Scope& scope) {
   } else if (scope.groups) {  // brokers do not list a group that the user may not see
     const auto described = coordinatorAdmin_.describeConsumerGroups(unlisted, optionsFor(nodes_.source(), 0));
     for (const auto& [id, result] : described.values)
-      if (const Error error = whenDone(result, [](const auto&) {}); error.code() == ErrorCode::GroupAuthorizationFailed)
-        addFailedGroup(id, error);
+      if (const Status status = whenDone(result, [](const auto&) {});
+          errorCodeOf(status) == ErrorCode::GroupAuthorizationFailed)
+        addFailedGroup(id, status.error());
   }
   if (!scope.groups) {
     warn("some groups", listingError);

@@ -1,12 +1,11 @@
 #include "inspect/node_monitor.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "client/network/advertised_address.h"
 #include "common/lists.h"
 
@@ -27,7 +26,7 @@ void pollUntil(TimePoint deadline, Condition isDone) {
 }
 
 std::string joinAddress(const std::string& host, std::int32_t port) {
-  return fmt::format("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", port);
+  return formatted("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", port);
 }
 
 std::string causeAt(const std::string& address, const Error& error) {
@@ -50,11 +49,14 @@ NodeMonitor::NodeMonitor(Admin& admin, std::vector<std::string> bootstrap, Milli
 bool NodeMonitor::Endpoint::collect() {
   if (!clusterProbe.valid()) return true;
   if (!hasResult(clusterProbe) || !hasResult(featuresProbe)) return false;
-  error = whenDone(std::exchange(clusterProbe, {}), [&](ClusterDescription found) { cluster = std::move(found); });
+  error = whenDone(std::exchange(clusterProbe, {}), [&](ClusterDescription found) {
+            cluster = std::move(found);
+          }).error_or({});
   if (error) return true;
   // On KRaft, the features' epoch is the broker's position in the metadata log.
-  error =
-      whenDone(featuresProbe, [&](const auto& found) { metadataOffset = found.finalizedFeaturesEpoch.value_or(-1); });
+  error = whenDone(featuresProbe, [&](const auto& found) {
+            metadataOffset = found.finalizedFeaturesEpoch.value_or(-1);
+          }).error_or({});
   respondedAt = probedAt;
   return true;
 }
@@ -132,10 +134,10 @@ bool NodeMonitor::chooseSource() {
 bool NodeMonitor::updateBrokers() {
   std::vector<Node> nodes =
       endpoints_.at(source_).cluster.nodes;  // before Kafka 4.0, there is no list of fenced brokers
-  const Error error =
+  const Status described =
       whenDone(admin_.describeCluster({.timeout = timeout_, .includeFencedBrokers = true, .address = source_}),
                [&](ClusterDescription cluster) { nodes = std::move(cluster.nodes); });
-  report(source_, error);
+  report(source_, described.error_or({}));
   for (auto& [id, broker] : brokers_) {
     broker.isActive = false;
     broker.isListed = false;
@@ -179,12 +181,12 @@ bool NodeMonitor::collectQuorum() {
   bool isFound = false;
   for (auto& [address, endpoint] : endpoints_) {
     if (!hasResult(endpoint.quorumProbe)) continue;
-    const Error error = whenDone(std::exchange(endpoint.quorumProbe, {}), [&](QuorumInfo quorum) {
+    const Status described = whenDone(std::exchange(endpoint.quorumProbe, {}), [&](QuorumInfo quorum) {
       if (quorum.leaderId < 0 || quorum.leaderEpoch < quorum_.leaderEpoch) return;
       quorum_ = std::move(quorum);
       isFound = true;
     });
-    if (error && !error.retriable()) quorumError_ = error;
+    if (!described && !described.error().retriable()) quorumError_ = described.error();
   }
   if (isFound) quorumError_ = {};
   return isFound;

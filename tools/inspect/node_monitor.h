@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/result.h"
 #include "inspect/snapshot.h"
 
 namespace klamm::tools::inspect {
@@ -24,12 +25,12 @@ bool hasResult(const std::future<T>& future) {
 
 /// Waits for a future and passes its value to `use`. Returns the error instead of throwing it.
 template <class Future, class Use>
-Error whenDone(Future&& future, Use use) {
+Status whenDone(Future&& future, Use use) {
   try {
     use(future.get());
     return {};
   } catch (const KafkaException& failure) {
-    return failure.error();
+    return fail(failure.error());
   }
 }
 

@@ -1,9 +1,9 @@
 #include "inspect/snapshot.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
+
+#include "base/format.h"
 
 namespace klamm::tools::inspect {
 namespace {
@@ -30,13 +30,13 @@ std::string_view toString(Health health) noexcept {
 std::string TopicStatus::schemaText() const {
   const auto& schema = valueSchema ? valueSchema : keySchema;
   if (!schema) return {};
-  const std::string text = schema->version ? fmt::format("{} v{}", schema->format, *schema->version) : "registered";
-  return valueSchema ? text : fmt::format("key: {}", text);
+  const std::string text = schema->version ? formatted("{} v{}", schema->format, *schema->version) : "registered";
+  return valueSchema ? text : formatted("key: {}", text);
 }
 
 std::string memberName(const MemberDescription& member) {
   const std::string client = member.groupInstanceId.value_or(member.clientId);
-  return member.memberId.starts_with(client) ? member.memberId : fmt::format("{}/{}", client, member.memberId);
+  return member.memberId.starts_with(client) ? member.memberId : formatted("{}/{}", client, member.memberId);
 }
 
 bool GroupStatus::isRebalancing() const noexcept {

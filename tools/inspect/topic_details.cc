@@ -111,14 +111,14 @@ void TopicDetails::addSizes(Snapshot& snapshot) {
       disk.topics.clear();
       disk.dueAt = systemClock().now() + kDetailsLifetime;
       disk.error = whenDone(std::exchange(disk.read, {}), [&](const auto& directories) {
-        for (const auto& [path, directory] : directories) {
-          for (const auto& [partition, replica] : directory.replicaInfos) {
-            DiskUsage& usage = disk.topics[partition.topic];
-            usage.bytes += static_cast<std::uint64_t>(std::max<std::int64_t>(replica.size, 0));
-            if (!replica.isFuture) ++usage.replicas;
-          }
-        }
-      });
+                     for (const auto& [path, directory] : directories) {
+                       for (const auto& [partition, replica] : directory.replicaInfos) {
+                         DiskUsage& usage = disk.topics[partition.topic];
+                         usage.bytes += static_cast<std::uint64_t>(std::max<std::int64_t>(replica.size, 0));
+                         if (!replica.isFuture) ++usage.replicas;
+                       }
+                     }
+                   }).error_or({});
     }
     if (disk.error) error = disk.error;
   }
@@ -139,7 +139,8 @@ void TopicDetails::addSizes(Snapshot& snapshot) {
 void TopicDetails::addSchemas(Snapshot& snapshot) {
   if (hasResult(schemasRead_)) {
     subjects_.clear();
-    registryError_ = whenDone(std::exchange(schemasRead_, {}), [&](Subjects found) { subjects_ = std::move(found); });
+    registryError_ =
+        whenDone(std::exchange(schemasRead_, {}), [&](Subjects found) { subjects_ = std::move(found); }).error_or({});
     schemasDueAt_ = systemClock().now() + kDetailsLifetime + kDelayPerSubject * std::ssize(subjects_);
   }
   if (registryError_) snapshot.warnings.push_back("cannot read the schemas of topics: " + causeText(registryError_));

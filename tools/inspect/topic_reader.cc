@@ -1,11 +1,10 @@
 #include "inspect/topic_reader.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <future>
 #include <stdexcept>
 
+#include "base/format.h"
 #include "common/lists.h"
 
 namespace klamm::tools::inspect {
@@ -23,8 +22,8 @@ Millis timeLeft(const ReadTimeouts& timeouts) {
 std::string partitionNames(std::vector<std::int32_t> partitions) {
   const std::size_t count = partitions.size();
   partitions.resize(std::min<std::size_t>(count, 8));
-  return fmt::format("partition{} {}{}", pluralSuffix(partitions), joinList(partitions, ", "),
-                     count > partitions.size() ? fmt::format(" and {} more", count - partitions.size()) : "");
+  return formatted("partition{} {}{}", pluralSuffix(partitions), joinList(partitions, ", "),
+                   count > partitions.size() ? formatted(" and {} more", count - partitions.size()) : "");
 }
 
 /// Returns each partition's leader, or -1. Starts with a short timeout, because the request may go to a silent node.
@@ -141,8 +140,8 @@ std::map<std::int32_t, LeaderLookups> lookupsByLeader(const Search& search, cons
                                                       const ReadPlan& known) {
   const auto count = static_cast<std::int32_t>(leaders.size());
   if (search.partition && (*search.partition < 0 || *search.partition >= count))
-    throw std::invalid_argument(fmt::format("topic '{}' has no partition {}: its last partition is {}", search.topic,
-                                            *search.partition, count - 1));
+    throw std::invalid_argument(formatted("topic '{}' has no partition {}: its last partition is {}", search.topic,
+                                          *search.partition, count - 1));
   std::map<std::int32_t, LeaderLookups> lookups;
   for (std::int32_t partition = 0; partition < count; ++partition) {
     if (search.partition.value_or(partition) == partition && !known.ranges.contains(partition))
@@ -272,17 +271,17 @@ std::vector<std::string> ReadPlan::failureNotes() const {
   for (const auto& [partition, reason] : failures) byReason[reason].push_back(partition);
   std::vector<std::string> notes;
   for (const auto& [reason, partitions] : byReason)
-    notes.push_back(fmt::format("Cannot read {}: {}.", partitionNames(partitions), reason));
+    notes.push_back(formatted("Cannot read {}: {}.", partitionNames(partitions), reason));
   return notes;
 }
 
 std::vector<std::string> ReadPlan::transactionNotes() const {
   if (unstable.size() > 3)
-    return {fmt::format("An open transaction hides the newest records of {}.", partitionNames(keyList(unstable)))};
+    return {formatted("An open transaction hides the newest records of {}.", partitionNames(keyList(unstable)))};
   std::vector<std::string> notes;
   for (const auto& [partition, range] : unstable)
-    notes.push_back(fmt::format("An open transaction holds partition {} at offset {}; its high watermark is {}.",
-                                partition, range.begin, range.end));
+    notes.push_back(formatted("An open transaction holds partition {} at offset {}; its high watermark is {}.",
+                              partition, range.begin, range.end));
   return notes;
 }
 
@@ -322,7 +321,7 @@ ReadPlan TopicReader::plan(const Search& search, const ReadTimeouts& timeouts) {
   for (const auto& [leader, lookups] : open) {
     for (const TopicPartition& name : lookups.partitions)
       result.failures[name.partition] =
-          leader < 0 ? "there is no leader" : fmt::format("node {} does not respond", leader);
+          leader < 0 ? "there is no leader" : formatted("node {} does not respond", leader);
   }
   return result;
 }
@@ -343,7 +342,7 @@ Page TopicReader::readPage(const Search& search, const RecordFilter& filter, Rea
   std::erase_if(unvisited, [&](std::int32_t partition) { return plan.failures.contains(partition); });
   Page page = builder.takePage();
   if (!unvisited.empty())
-    page.notes.push_back(fmt::format("The search reached its limit before it read {}.", partitionNames(unvisited)));
+    page.notes.push_back(formatted("The search reached its limit before it read {}.", partitionNames(unvisited)));
   for (auto& [partition, range] : plan.ranges) {
     if (search.isBackward)
       range.end = page.next.at(partition);

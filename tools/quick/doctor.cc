@@ -1,6 +1,5 @@
 // klamm doctor: finds the step at which a connection to each broker fails, and lists what the login may do.
 
-#include <fmt/format.h>
 #include <klamm/admin_security.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <iterator>
 #include <limits>
 
+#include "base/format.h"
 #include "base/time_text.h"
 #include "client/config/routing.h"
 #include "client/errors/cause.h"
@@ -60,7 +60,7 @@ std::string operationsText(std::int32_t operations) {
 std::string expiryDate(std::int64_t expiry) { return dateText(expiry / kMillisPerDay).value_or("?"); }
 
 std::string roleOf(const Probe& probe) {
-  return probe.advertisedFor ? fmt::format("node {}", *probe.advertisedFor) : "bootstrap";
+  return probe.advertisedFor ? formatted("node {}", *probe.advertisedFor) : "bootstrap";
 }
 
 /// Threading: one thread.
@@ -106,7 +106,7 @@ class Doctor {
 
   /// Asks every broker, because FindCoordinator would create __consumer_offsets.
   void checkGroup(const std::string& group) {
-    const std::string resource = fmt::format("group '{}'", group);
+    const std::string resource = formatted("group '{}'", group);
     // Any broker checks the permission first. The coordinator then finds no such member.
     const auto heartbeat = prober_.call<protocol::HeartbeatRequest>(source_, [group](std::int16_t) {
       protocol::HeartbeatRequest request;
@@ -116,23 +116,23 @@ class Doctor {
       return request;
     });
     if (!heartbeat) {
-      addError(fmt::format("cannot check {}: {}", resource, client::causeOf(heartbeat.error())));
+      addError(formatted("cannot check {}: {}", resource, client::causeOf(heartbeat.error())));
       return;
     }
     const bool mayRead = heartbeat->errorCode != ErrorCode::GroupAuthorizationFailed;
-    if (!mayRead) addError(fmt::format("this login may not join {}: add an ACL that allows Read on it", resource));
+    if (!mayRead) addError(formatted("this login may not join {}: add an ACL that allows Read on it", resource));
     const std::int32_t operations = groupOperations(group);
     if (operations != kUnlisted) {
       addPermissions(resource, operationsText(operations));
       return;
     }
-    addPermissions(resource, fmt::format("{}READ (no coordinator lists the others)", mayRead ? "" : "not "));
+    addPermissions(resource, formatted("{}READ (no coordinator lists the others)", mayRead ? "" : "not "));
   }
 
   /// Returns the exit code.
   int printReport(bool hasResource) {
     const char* hint = hasResource ? "" : " Add --topic and --group to check their permissions.";
-    if (!hasFailed_) findings_.rows.push_back({{fmt::format("All checks passed.{}", hint), Style::Green}});
+    if (!hasFailed_) findings_.rows.push_back({{formatted("All checks passed.{}", hint), Style::Green}});
     Canvas canvas = outputCanvas();
     canvas.height = Canvas::kUnlimited;
     // The tables are never cut, because every cell matters.
@@ -162,7 +162,7 @@ class Doctor {
     std::vector<Node>& brokers = source_.brokers;
     std::sort(brokers.begin(), brokers.end(), [](const Node& a, const Node& b) { return a.id < b.id; });
     if (brokers.size() > kMaxBrokers) {
-      addWarning(fmt::format("only {} of the {} brokers were checked", kMaxBrokers, brokers.size()));
+      addWarning(formatted("only {} of the {} brokers were checked", kMaxBrokers, brokers.size()));
       brokers.resize(kMaxBrokers);
     }
     const std::size_t first = probes_.size();
@@ -179,10 +179,10 @@ class Doctor {
     if (const std::string reason = probe.error ? explain(probe) : wrongBroker(probe); !reason.empty()) {
       if (!probe.error) probe.reached = ProbeStep::Node;
       const char* step = kStepNames[static_cast<std::size_t>(probe.reached)];
-      addError(fmt::format("{} step of {} ({}): {}", step, address, roleOf(probe), reason));
+      addError(formatted("{} step of {} ({}): {}", step, address, roleOf(probe), reason));
     } else if (probe.expiry && *probe.expiry < systemClock().wallMillis() + kDaysToRenew * kMillisPerDay) {
       addWarning(
-          fmt::format("the certificate of {} ({}) expires on {}", address, roleOf(probe), expiryDate(*probe.expiry)));
+          formatted("the certificate of {} ({}) expires on {}", address, roleOf(probe), expiryDate(*probe.expiry)));
     }
   }
 
@@ -191,11 +191,11 @@ class Doctor {
     const char* remedy =
         probe.advertisedFor ? "fix advertised.listeners or klamm.address.map" : "fix bootstrap.servers";
     if (probe.clusterId != source_.clusterId) {
-      return fmt::format("it belongs to cluster {}, but {} belongs to {}: {}", probe.clusterId,
-                         source_.address.toString(), source_.clusterId, remedy);
+      return formatted("it belongs to cluster {}, but {} belongs to {}: {}", probe.clusterId,
+                       source_.address.toString(), source_.clusterId, remedy);
     }
     if (!probe.advertisedFor || !probe.node || probe.node == probe.advertisedFor) return {};
-    return fmt::format("node {} responds there: {}", *probe.node, remedy);
+    return formatted("node {} responds there: {}", *probe.node, remedy);
   }
 
   /// Returns the cause of a failed step, and what to change.
@@ -206,7 +206,7 @@ class Doctor {
       cause.erase(0, at + address.size() + 2);
     const auto& route = prober_.settings().route;
     if (route && route->proxy() != nullptr && probe.reached <= ProbeStep::Tcp)
-      return fmt::format("cannot reach the proxy ({}): check klamm.proxy, and that the proxy is running", cause);
+      return formatted("cannot reach the proxy ({}): check klamm.proxy, and that the proxy is running", cause);
     if (probe.reached == ProbeStep::Tls || probe.reached == ProbeStep::Login) return cause;
     if (probe.advertisedFor && client::suggestsWrongAddress(probe.error))
       return client::explainAdvertised(source_.address.toString(), address, probe.error);
@@ -216,12 +216,12 @@ class Doctor {
       return cause + ": check the port, that the broker is running, and that no firewall blocks it";
     if (probe.error.code() == ErrorCode::UnsupportedVersion)
       return "it does not serve clients, so it is probably a controller's listener: use a broker's port";
-    return fmt::format("no Kafka broker responds ({}): check the port and security.protocol", cause);
+    return formatted("no Kafka broker responds ({}): check the port and security.protocol", cause);
   }
 
   template <class Topic>
   void reportTopic(const std::string& name, const Topic& topic, bool needsRead) {
-    const std::string resource = fmt::format("topic '{}'", name);
+    const std::string resource = formatted("topic '{}'", name);
     if (topic.errorCode == ErrorCode::UnknownTopicOrPartition) {
       addError(resource + " does not exist: check its name, or create it with klamm topics --create");
       return;
@@ -236,14 +236,14 @@ class Doctor {
     const bool mayUse =
         permits(operations, AclOperation::Read) || (!needsRead && permits(operations, AclOperation::Write));
     if (operations != kUnlisted && !mayUse) {
-      addError(fmt::format("this login may not {} {}: add an ACL that allows {} on it", needsRead ? "read" : "use",
-                           resource, needsRead ? "Read" : "Read or Write"));
+      addError(formatted("this login may not {} {}: add an ACL that allows {} on it", needsRead ? "read" : "use",
+                         resource, needsRead ? "Read" : "Read or Write"));
     }
     const auto offline = std::count_if(topic.partitions.begin(), topic.partitions.end(),
                                        [](const auto& partition) { return partition.leaderId < 0; });
     if (offline > 0) {
-      addError(fmt::format("{} has no leader for {} of its {} partitions: klamm status shows their replicas", resource,
-                           offline, topic.partitions.size()));
+      addError(formatted("{} has no leader for {} of its {} partitions: klamm status shows their replicas", resource,
+                         offline, topic.partitions.size()));
     }
   }
 

@@ -1,10 +1,9 @@
 #include "quick/filter_options.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/time_text.h"
 
@@ -18,7 +17,7 @@ std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_v
   if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) {
     // Milliseconds have 13 digits from 2001 to 2286. Other numbers are seconds, or dates such as 202701041000.
     if (*millis == 0 || (*millis >= 1'000'000'000'000 && *millis < 10'000'000'000'000)) return millis;
-    throw UsageError(fmt::format(
+    throw UsageError(formatted(
         "--{}: give an age a unit, as in 10m, write a time as 2026-03-01T12:00, or give a Unix time in milliseconds",
         option));
   }
@@ -28,7 +27,7 @@ std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_v
   std::ranges::replace(time, ' ', 'T');
   if (const auto millis = parseDateTime(time)) return millis;
   throw UsageError(
-      fmt::format("--{}: '{}' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z", option, text));
+      formatted("--{}: '{}' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z", option, text));
 }
 
 }  // namespace

@@ -1,12 +1,12 @@
 #include "quick/full_screen.h"
 
-#include <fmt/format.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <csignal>
 #include <cstdlib>
 
+#include "base/format.h"
 #include "common/terminal.h"
 
 namespace klamm::tools::quick {
@@ -58,7 +58,7 @@ void FullScreen::draw() {
       layOut({{.rows = {Row{Cell{footer_, Style::Dim}}}}}, {.width = canvas_.width, .hasColor = canvas_.hasColor})
           .front();
   std::string frame;
-  for (std::size_t i = 0; i < lines.size(); ++i) frame += fmt::format("\x1b[{}H\x1b[K{}", i + 1, lines[i]);
+  for (std::size_t i = 0; i < lines.size(); ++i) frame += formatted("\x1b[{}H\x1b[K{}", i + 1, lines[i]);
   print(frame);
 }
 

@@ -1,9 +1,9 @@
 #include "quick/layout.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <numeric>
+
+#include "base/format.h"
 
 namespace klamm::tools::quick {
 namespace {
@@ -15,9 +15,9 @@ constexpr std::size_t kWidestPadding = 250;  ///< one absurd name must not widen
 constexpr std::size_t kColumnGap = 2;
 constexpr std::size_t kNarrowestColumn = 10;
 
-/// Counts terminal columns. fmt knows the wide characters, and reveals their width in its padding.
+/// Counts terminal columns. std::format knows the wide characters, and reveals their width in its padding.
 std::size_t displayWidth(std::string_view text) {
-  return 2 * text.size() - fmt::formatted_size("{:<{}}", text, text.size());
+  return 2 * text.size() - formatted("{:<{}}", text, text.size()).size();
 }
 
 /// Returns the longest start, or end, of valid UTF-8 that fits `width`.
@@ -34,7 +34,7 @@ std::string_view edgeOf(std::string_view text, std::size_t width, bool isEnd) {
 std::string cutToWidth(std::string text, std::size_t width) {
   if (displayWidth(text) <= width) return text;
   const std::string_view start = edgeOf(text, (width - 1) / 2, /*isEnd=*/false);
-  return fmt::format("{}…{}", start, edgeOf(text, width - 1 - displayWidth(start), /*isEnd=*/true));
+  return formatted("{}…{}", start, edgeOf(text, width - 1 - displayWidth(start), /*isEnd=*/true));
 }
 
 std::string painted(const std::string& text, Style style, const Canvas& canvas) {
@@ -139,7 +139,7 @@ Lines layOut(Blocks blocks, const Canvas& canvas) {
     if (const std::size_t all = parts[i].size(); all > heights[i]) {
       parts[i].resize(heights[i]);
       parts[i].back() =
-          painted(cutToWidth(fmt::format("… {} more", all - heights[i] + 1), canvas.width), Style::Dim, canvas);
+          painted(cutToWidth(formatted("… {} more", all - heights[i] + 1), canvas.width), Style::Dim, canvas);
     }
     if (i > 0) lines.emplace_back();
     lines.insert(lines.end(), parts[i].begin(), parts[i].end());

@@ -1,7 +1,5 @@
 #include "quick/record_json.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -10,6 +8,7 @@
 #include <stdexcept>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/utf8.h"
 #include "json/json.h"
 #include "schemas/decoder.h"
@@ -48,9 +47,9 @@ inspect::FoundRecord::Field jsonField(const nlohmann::json& json, std::string_vi
   if (json.is_null()) return std::nullopt;
   if (json.is_string()) return json.get<std::string>();
   if (json.size() != 1 || !json.contains("base64") || !json.front().is_string())
-    throw std::invalid_argument(fmt::format(R"(the {} must be a string, null or {{"base64":"..."}})", name));
+    throw std::invalid_argument(formatted(R"(the {} must be a string, null or {{"base64":"..."}})", name));
   auto bytes = fromBase64(json.front().get_ref<const std::string&>());
-  if (!bytes) throw std::invalid_argument(fmt::format("the {} is not valid base64", name));
+  if (!bytes) throw std::invalid_argument(formatted("the {} is not valid base64", name));
   return bytes;
 }
 
@@ -63,7 +62,7 @@ bool holdsBytes(const nlohmann::json& record, const std::string& name) {
 void refuseEncoded(const nlohmann::json& json, const std::string& name, const schemas::RawField& field) {
   if (holdsBytes(json, name) && field.looksFramed())
     throw std::invalid_argument(
-        fmt::format("the {} is already encoded: let klamm tail decode it, or send it without a schema", name));
+        formatted("the {} is already encoded: let klamm tail decode it, or send it without a schema", name));
 }
 
 std::string messageIn(const nlohmann::json& schema) {
@@ -77,8 +76,8 @@ void requireStyle(const nlohmann::json& schema, const std::string& name, bool is
   if (!schema.contains("type") || schema["type"] != "AVRO") return;
   if ((schema.contains("readable") && schema["readable"] == true) == isAvroJson)
     throw std::invalid_argument(
-        fmt::format("klamm tail printed the {} {} --avro-json: give it to both commands, or to neither", name,
-                    isAvroJson ? "without" : "with"));
+        formatted("klamm tail printed the {} {} --avro-json: give it to both commands, or to neither", name,
+                  isAvroJson ? "without" : "with"));
 }
 
 inspect::FoundRecord::Field keyOrValue(std::string_view line, const nlohmann::json& record, const std::string& name,
@@ -87,8 +86,8 @@ inspect::FoundRecord::Field keyOrValue(std::string_view line, const nlohmann::js
   const bool wasDecoded = record.contains(name == "key" ? "keySchema" : "valueSchema");
   if (wasDecoded && !isEncoded)
     throw std::invalid_argument(
-        fmt::format("the {} was decoded: copy its bytes with klamm tail --raw, or encode it again with {}", name,
-                    name == "key" ? "--key-schema" : "--schema"));
+        formatted("the {} was decoded: copy its bytes with klamm tail --raw, or encode it again with {}", name,
+                  name == "key" ? "--key-schema" : "--schema"));
   if (wasDecoded) requireStyle(record[name + "Schema"], name, encoded.isAvroJson);
   const nlohmann::json& member = record[name];
   if (!isEncoded || (member.is_null() && !wasDecoded) || holdsBytes(record, name)) return jsonField(member, name);
@@ -104,7 +103,7 @@ Number jsonNumber(const nlohmann::json& json, std::string_view name) {
   constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<Number>::max());
   if (json.is_number_unsigned() && json.get<std::uint64_t>() <= kMax) return json.get<Number>();
   if (json.is_null() || (!json.is_number_unsigned() && json == -1)) return -1;
-  throw std::invalid_argument(fmt::format("the {} must be an integer from 0 to {}", name, kMax));
+  throw std::invalid_argument(formatted("the {} must be an integer from 0 to {}", name, kMax));
 }
 
 /// Counts the keys in the text of a valid object. The parser keeps only the last of equal ones.

@@ -1,16 +1,15 @@
 #include "quick/record_printer.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
 
+#include "base/format.h"
 #include "base/time_text.h"
 #include "common/arguments.h"
 #include "common/styled_text.h"
-#include "quick/record_json.h"
+#include "quick/json_stream.h"
 
 namespace klamm::tools {
 namespace {
@@ -47,6 +46,21 @@ const schemas::DecodedField* decodedField([[maybe_unused]] const Record& record,
   return nullptr;
 }
 
+/// Writes a decoded key or value, and then the member that names its schema.
+void writeDecoded(JsonStream& json, std::string_view schemaKey, const schemas::DecodedField& decoded) {
+  const schemas::KnownSchema& schema = *decoded.schema;
+  json.verbatim(*decoded.json);
+  json.key(schemaKey).open('{');
+  json.key("type").word(serdes::schemaTypeName(schema.type));
+  if (schema.hasGuid)
+    json.key("guid").word(schema.id);
+  else
+    json.key("id").verbatim(schema.id);
+  if (schema.type == SchemaType::Avro && !schema.isAvroJson) json.key("readable").verbatim("true");
+  if (!decoded.message.empty()) json.key("message").field(decoded.message);
+  json.close('}');
+}
+
 /// Reads what follows a backslash. As in kcat, a number takes all of its digits, and a leading 0 makes it octal.
 char takeEscape(const char*& at) {
   const char letter = *at++;
@@ -64,7 +78,7 @@ char takeEscape(const char*& at) {
 
 std::string utcTimeOf(std::int64_t millis) {
   const auto text = millis < 0 ? std::nullopt : dateTimeText(millis, 3);
-  return text ? *text + 'Z' : fmt::format("{:<24}", millis);
+  return text ? *text + 'Z' : formatted("{:<24}", millis);
 }
 
 }  // namespace
@@ -84,7 +98,7 @@ RecordPrinter::RecordPrinter(RecordLayout layout) : layout_(std::move(layout)), 
       ++at;
       pieces_.emplace_back();
     } else {
-      throw UsageError(fmt::format("--format: '%{:.1}' is not one of %s %S %R %k %K %T %h %t %p %o %%", at));
+      throw UsageError(formatted("--format: '%{:.1}' is not one of %s %S %R %k %K %T %h %t %p %o %%", at));
     }
   }
 }
@@ -114,43 +128,6 @@ void RecordPrinter::appendData(std::string_view data) {
     append(printable(data));
   else
     append(data);
-}
-
-void RecordPrinter::appendJson(Field field) {
-  if (!field) {
-    append("null");
-    return;
-  }
-  char* const to = reserve(maxJsonFieldSize(field->size()));
-  const auto length = static_cast<std::size_t>(writeJsonField(*field, to) - to);
-  if (layout_.isTerminal)
-    append(printable({to, length}));  // adds only \uXXXX here, so the JSON means the same
-  else
-    size_ += length;
-}
-
-inline void RecordPrinter::appendJson(Field field, std::string_view name, const schemas::DecodedField* decoded) {
-  if (decoded == nullptr) {
-    appendJson(field);
-    return;
-  }
-  for (std::size_t at = field->find('\x7f'); at != field->npos; at = field->find('\x7f')) {
-    appendData(field->substr(0, at));
-    append("\\u007f");  // the terminal's escape for it is not JSON
-    field->remove_prefix(at + 1);
-  }
-  appendData(*field);
-  const schemas::KnownSchema& schema = *decoded->schema;
-  for (const std::string_view part : std::initializer_list<std::string_view>{
-           ",\"", name, R"(Schema":{"type":")", serdes::schemaTypeName(schema.type),
-           schema.hasGuid ? R"(","guid":")" : R"(","id":)", schema.id, schema.hasGuid ? "\"" : ""})
-    append(part);
-  if (schema.type == SchemaType::Avro && !schema.isAvroJson) append(R"(,"readable":true)");
-  if (!decoded->message.empty()) {
-    append(R"(,"message":)");
-    appendJson(decoded->message);
-  }
-  append("}");
 }
 
 template <class Record>
@@ -202,37 +179,40 @@ void RecordPrinter::addLetter(char letter, const Record& record) {
 
 template <class Record>
 void RecordPrinter::addJson(const Record& record) {
-  append(R"({"topic":")");
-  append(record.topic);  // the name of a topic that exists needs no escaping
-  append(R"(","partition":)");
-  appendNumber(record.partition);
-  append(R"(,"offset":)");
-  appendNumber(record.offset);
-  append(R"(,"timestamp":)");
-  appendNumber(record.timestamp);
-  append(R"(,"key":)");
-  appendJson(record.key, "key", decodedField(record, SerializationRole::Key));
-  append(R"(,"value":)");
-  appendJson(record.value, "value", decodedField(record, SerializationRole::Value));
-  append(R"(,"headers":[)");
-  for (std::string_view opening = "["; const auto& [key, value] : record.headers) {
-    append(std::exchange(opening, ",["));
-    appendJson(key);
-    append(",");
-    appendJson(headerText(value));
-    append("]");
+  JsonStream json(buffer_, size_);
+  json.open('{');
+  json.key("topic").word(record.topic);
+  json.key("partition").number(record.partition);
+  json.key("offset").number(record.offset);
+  json.key("timestamp").number(record.timestamp);
+  if (const auto* decoded = decodedField(record, SerializationRole::Key))
+    writeDecoded(json.key("key"), "keySchema", *decoded);
+  else
+    json.key("key").field(record.key);
+  if (const auto* decoded = decodedField(record, SerializationRole::Value))
+    writeDecoded(json.key("value"), "valueSchema", *decoded);
+  else
+    json.key("value").field(record.value);
+  json.key("headers").open('[');
+  for (const auto& [key, value] : record.headers) {
+    json.open('[').field(key);
+    json.field(headerText(value));
+    json.close(']');
   }
-  append("]");
-  if (const auto count = partitionCounts_.find(record.topic); count != partitionCounts_.end()) {
-    append(R"(,"partitionCount":)");
-    appendNumber(count->second);
-  }
-  append("}\n");
+  json.close(']');
+  if (const auto count = partitionCounts_.find(record.topic); count != partitionCounts_.end())
+    json.key("partitionCount").number(count->second);
+  json.close('}');
+  if (layout_.isTerminal)
+    append(printable({buffer_.data() + size_, json.size() - size_}));  // adds only \uXXXX, so the JSON means the same
+  else
+    size_ = json.size();
+  append("\n");
 }
 
 void RecordPrinter::widenColumns(std::int32_t partition, std::int64_t offset, Field key) {
-  partitionWidth_ = std::max(partitionWidth_, fmt::formatted_size("{}", partition));
-  offsetWidth_ = std::max(offsetWidth_, fmt::formatted_size("{}", offset));
+  partitionWidth_ = std::max(partitionWidth_, std::to_string(partition).size());
+  offsetWidth_ = std::max(offsetWidth_, std::to_string(offset).size());
   keyWidth_ = std::clamp(printable(key.value_or("").substr(0, kMaxKeyWidth)).size(), keyWidth_, kMaxKeyWidth);
 }
 
@@ -243,15 +223,15 @@ void RecordPrinter::addColumns(const Record& record) {
   };
   widenColumns(record.partition, record.offset, record.key);
   cell(utcTimeOf(record.timestamp), Style::Dim);
-  if (layout_.topicWidth > 0) cell(fmt::format("  {:<{}}", printable(record.topic), layout_.topicWidth), Style::Green);
-  cell(fmt::format("  {:>{}}:{:<{}}  ", record.partition, partitionWidth_, record.offset, offsetWidth_), Style::Green);
-  cell(fmt::format("{:<{}}  ", printable(Field(record.key).value_or("-")), keyWidth_),
+  if (layout_.topicWidth > 0) cell(formatted("  {:<{}}", printable(record.topic), layout_.topicWidth), Style::Green);
+  cell(formatted("  {:>{}}:{:<{}}  ", record.partition, partitionWidth_, record.offset, offsetWidth_), Style::Green);
+  cell(formatted("{:<{}}  ", printable(Field(record.key).value_or("-")), keyWidth_),
        record.key ? Style::Cyan : Style::Dim);
   cell(printable(Field(record.value).value_or("(null)")), record.value ? Style::Plain : Style::Dim);
   for (const auto& [key, value] : record.headers) {
     const auto role = key.starts_with("__key") ? SerializationRole::Key : SerializationRole::Value;
     if (decodedField(record, role) != nullptr && key == serdes::schemaHeaderName(role)) continue;
-    cell(printable(fmt::format("  [{}={}]", key, headerText(value).value_or("(null)"))), Style::Yellow);
+    cell(printable(formatted("  [{}={}]", key, headerText(value).value_or("(null)"))), Style::Yellow);
   }
   append("\n");
 }

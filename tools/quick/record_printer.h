@@ -2,6 +2,7 @@
 // Prints records for `klamm tail`.
 
 #include <map>
+#include <string>
 #include <vector>
 
 #include "inspect/record_filter.h"
@@ -60,13 +61,11 @@ class RecordPrinter {
   void append(std::string_view text);
   void appendNumber(std::int64_t number);
   void appendData(std::string_view data);
-  void appendJson(Field field);
-  void appendJson(Field field, std::string_view name, const schemas::DecodedField* decoded);
 
   RecordLayout layout_;
   std::vector<FormatPiece> pieces_;
   std::map<std::string, std::int32_t, std::less<>> partitionCounts_;
-  std::vector<char> buffer_ = std::vector<char>(4096);
+  std::string buffer_ = std::string(4096, '\0');
   std::size_t size_ = 0;
   std::size_t partitionWidth_ = 1;
   std::size_t offsetWidth_ = 1;

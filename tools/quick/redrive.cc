@@ -1,6 +1,5 @@
 // klamm redrive: sends dead letters back to the topics that they came from.
 
-#include <fmt/format.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
 
@@ -10,6 +9,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "common/java_text.h"
 #include "common/terminal.h"
 #include "inspect/record_filter.h"
@@ -56,7 +56,7 @@ constexpr Millis kOffsetRetention = std::chrono::days(7);
 
 using DeadLetter = inspect::RecordView;
 
-std::string recordCount(std::int64_t count) { return fmt::format("{} record{}", count, count == 1 ? "" : "s"); }
+std::string recordCount(std::int64_t count) { return formatted("{} record{}", count, count == 1 ? "" : "s"); }
 
 /// Returns null unless there is a registry, and a filter that needs it.
 std::unique_ptr<schemas::Decoder> filterDecoder(const RedriveSettings& settings) {
@@ -75,9 +75,9 @@ std::string describeDeadLetter(const DeadLetter& record) {
   const processing::ErrorHeaders origin = processing::readDeadLetterHeaders(record.headers);
   const auto text = [](std::optional<std::string_view> field) { return escapedBytes(field.value_or("?")); };
   const auto number = [](auto field) { return field ? std::to_string(*field) : "?"; };
-  return fmt::format("{}-{}@{}\t{}-{}@{}\t{}\t{}\n", std::string_view(record.topic), record.partition, record.offset,
-                     text(origin.topic), number(origin.partition), number(origin.offset), text(origin.group),
-                     text(origin.message));
+  return formatted("{}-{}@{}\t{}-{}@{}\t{}\t{}\n", std::string_view(record.topic), record.partition, record.offset,
+                   text(origin.topic), number(origin.partition), number(origin.offset), text(origin.group),
+                   text(origin.message));
 }
 
 /// Sends the records of one poll, waits for their acknowledgements, commits them, and repeats.
@@ -110,10 +110,10 @@ class Redriver {
   /// Prints what the run did, and returns true if nothing failed.
   bool report() {
     if (count_ > 0 || failures_.empty())
-      say(fmt::format("{} {}.", settings_.isDryRun ? "Listed" : "Sent", recordCount(count_)));
-    if (unselected_ > 0) say(fmt::format("Left {} that the filters do not select.", recordCount(unselected_)));
+      say(formatted("{} {}.", settings_.isDryRun ? "Listed" : "Sent", recordCount(count_)));
+    if (unselected_ > 0) say(formatted("Left {} that the filters do not select.", recordCount(unselected_)));
     if (uncertain_ > 0)
-      say(fmt::format(
+      say(formatted(
           "Left {} from before group '{}' had progress. Such records may have been sent already, so they need "
           "--from-beginning, --since or --offset.",
           recordCount(uncertain_), settings_.group));
@@ -183,7 +183,7 @@ class Redriver {
   }
 
   void requireTopic(const std::string& topic) {
-    if (partitionCount(topic) == 0) throw std::runtime_error(fmt::format("topic '{}' does not exist", topic));
+    if (partitionCount(topic) == 0) throw std::runtime_error(formatted("topic '{}' does not exist", topic));
   }
 
   void open() {
@@ -195,7 +195,7 @@ class Redriver {
     for (std::int32_t n = 0; n < partitionCount(settings_.topic); ++n) partitions.push_back({settings_.topic, n});
     const auto only = settings_.filters.partition;
     if (only && (*only < 0 || *only >= std::ssize(partitions)))
-      throw std::runtime_error(fmt::format("topic '{}' has no partition {}", settings_.topic, *only));
+      throw std::runtime_error(formatted("topic '{}' has no partition {}", settings_.topic, *only));
     consumer_.assign(partitions);
     const auto ends = consumer_.endOffsets(partitions);
     loadProgress(consumer_.beginningOffsets(partitions), ends);
@@ -241,14 +241,14 @@ class Redriver {
       RedriveProgress progress = found == committed.end() ? RedriveProgress(first, old.at(partition))
                                                           : RedriveProgress::fromCommit(found->second);
       if (progress.offset() < first && !progress.isUncertain(first - 1))
-        say(fmt::format("Warning: offsets {} to {} of {} were deleted before they were sent back.", progress.offset(),
-                        first - 1, partition.toString()));
+        say(formatted("Warning: offsets {} to {} of {} were deleted before they were sent back.", progress.offset(),
+                      first - 1, partition.toString()));
       progress.finish(0, first);
       progress_.emplace(partition.partition, std::move(progress));
     }
     takesUncertain_ = settings_.hasStart || isMissing;
     if (!isMissing || settings_.hasStart) return;
-    const std::string problem = fmt::format(
+    const std::string problem = formatted(
         "group '{}' has no progress for '{}', whose records are over 7 days old. Either this is the first run, or the "
         "broker has forgotten what was sent. Say where to start: --from-beginning, --since TIME or --offset OFFSET",
         settings_.group, settings_.topic);
@@ -336,10 +336,10 @@ class Redriver {
       const auto found = committed.find(partition);
       hasRival_ = found == committed.end() || found->second != saved_[partition];
       if (hasRival_)
-        throw std::runtime_error(fmt::format(
+        throw std::runtime_error(formatted(
             "the progress of group '{}' has changed meanwhile; is another redrive running?", settings_.group));
       if (progress.toCommit().metadata.size() > std::max(kMaxProgressBytes, saved_[partition].metadata.size()))
-        throw std::runtime_error(fmt::format(
+        throw std::runtime_error(formatted(
             "the filters leave more gaps in {} than a commit can hold. Send the other records too, or give up on them "
             "with klamm consumer-groups --reset-offsets --to-latest --group {}",
             partition.toString(), settings_.group));
@@ -368,7 +368,7 @@ class Redriver {
     if (origin.topic && origin.topic != topic && topic.find(".retry-") != std::string::npos) {
       if (!topic.starts_with(std::string(*origin.topic) + "."))
         throw refusal(
-            fmt::format("it came from '{}', and --to names another topic's retry topic", escapedBytes(*origin.topic)));
+            formatted("it came from '{}', and --to names another topic's retry topic", escapedBytes(*origin.topic)));
       processing::addRetryOrigin(restored.headers, origin);
     }
     return restored;
@@ -416,7 +416,7 @@ class Redriver {
 
   void commit(const OffsetMap& offsets, bool isStopping = false) {
     const auto fail = [&](std::string_view reason) {
-      failures_.push_back(fmt::format("cannot save the progress in group '{}': {}", settings_.group, reason));
+      failures_.push_back(formatted("cannot save the progress in group '{}': {}", settings_.group, reason));
     };
     try {
       if (isStopping)
@@ -434,11 +434,11 @@ class Redriver {
   }
 
   [[nodiscard]] std::string cannotSend(std::int32_t partition, std::int64_t offset, std::string_view reason) const {
-    return fmt::format("cannot send {}-{}@{}: {}", settings_.topic, partition, offset, reason);
+    return formatted("cannot send {}-{}@{}: {}", settings_.topic, partition, offset, reason);
   }
 
   [[nodiscard]] static std::string skipHint(std::int32_t partition, std::int64_t offset) {
-    return fmt::format(". To give up on it, add --skip {}:{}", partition, offset);
+    return formatted(". To give up on it, add --skip {}:{}", partition, offset);
   }
 
   const RedriveSettings& settings_;

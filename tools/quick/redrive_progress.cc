@@ -1,13 +1,12 @@
 #include "quick/redrive_progress.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <bit>
 #include <stdexcept>
 #include <vector>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::tools {
@@ -82,7 +81,7 @@ OffsetAndMetadata RedriveProgress::toCommit() const {
     previous = end;
   }
   return {.offset = offset_,
-          .metadata = fmt::format("{}{},{}", kProgressPrefix, uncertainEnd_, toBase64(encodeLengths(lengths)))};
+          .metadata = formatted("{}{},{}", kProgressPrefix, uncertainEnd_, toBase64(encodeLengths(lengths)))};
 }
 
 bool RedriveProgress::isFinished(std::int64_t offset) const {

@@ -35,7 +35,7 @@ class JsonObjectWriter {
 
   template <class Item, class Write>
   void addList(const std::string& name, const std::vector<Item>& items, Write write) {
-    out_.write(",\"" + name + "\":[");
+    out_.write("," + asciiOf(name) + ":[");
     for (const Item& item : items) {
       if (&item != items.data()) out_.write(",");
       write(out_, item);

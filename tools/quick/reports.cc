@@ -1,11 +1,10 @@
 #include "quick/reports.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <tuple>
 
+#include "base/format.h"
 #include "common/lists.h"
 
 namespace klamm::tools::quick {
@@ -35,7 +34,7 @@ Cell numberCell(inspect::MaybeOffset number, const ReportOptions& options = {}, 
 
 Cell rateCell(std::optional<double> rate, const ReportOptions& options) {
   if (!rate || *rate <= 0) return textCell(rate ? "0" : "", Style::Dim);
-  return {*rate < 10 ? fmt::format("{:.1f}", *rate) : withCommas(fmt::format("{:.0f}", *rate), options), Style::Cyan};
+  return {*rate < 10 ? formatted("{:.1f}", *rate) : withCommas(formatted("{:.0f}", *rate), options), Style::Cyan};
 }
 
 Cell sizeCell(const TopicStatus& topic) {
@@ -45,8 +44,7 @@ Cell sizeCell(const TopicStatus& topic) {
   std::size_t unit = 0;
   for (; size >= 1024; ++unit) size /= 1024;
   // No space before the unit, so that awk sees one field.
-  return {
-      fmt::format("{:.{}f}{}{}", size, unit > 0 && size < 10 ? 1 : 0, kUnits[unit], topic.isSizePartial ? "+" : "")};
+  return {formatted("{:.{}f}{}{}", size, unit > 0 && size < 10 ? 1 : 0, kUnits[unit], topic.isSizePartial ? "+" : "")};
 }
 
 Cell healthCell(Health health) {
@@ -61,7 +59,7 @@ Cell stateCell(const GroupStatus& group) {
 }
 
 std::string counted(std::size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+  return formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 Block tableOf(std::string columns, std::string_view header) {
@@ -84,8 +82,7 @@ Block warningLines(const Snapshot& snapshot) {
   Block lines;
   for (const NodeStatus& node : snapshot.nodes)
     if (node.state == NodeStatus::State::Unreachable)
-      lines.rows.push_back(
-          {{"warning:", Style::Yellow}, {fmt::format("cannot reach node {}: {}", node.id, node.error)}});
+      lines.rows.push_back({{"warning:", Style::Yellow}, {formatted("cannot reach node {}: {}", node.id, node.error)}});
   for (const std::string& warning : snapshot.warnings) lines.rows.push_back({{"warning:", Style::Yellow}, {warning}});
   return lines;
 }
@@ -105,17 +102,17 @@ Block clusterSummary(const Snapshot& snapshot, const ReportOptions& options) {
   }
   const std::size_t hidden = snapshot.topics.size() - topics;
   Row sizes{
-      {fmt::format("{}{}, {}, {}", counted(topics, "topic"), hidden > 0 ? fmt::format(" and {} internal", hidden) : "",
-                   snapshot.lacksGroups ? "an unknown number of groups" : counted(snapshot.groups.size(), "group"),
-                   counted(partitions, "partition"))}};
+      {formatted("{}{}, {}, {}", counted(topics, "topic"), hidden > 0 ? formatted(" and {} internal", hidden) : "",
+                 snapshot.lacksGroups ? "an unknown number of groups" : counted(snapshot.groups.size(), "group"),
+                 counted(partitions, "partition"))}};
   for (const auto& [health, count] : unhealthy) {
     sizes.back().text += sizes.size() == 1 ? ':' : ',';
-    sizes.push_back({fmt::format("{} {}", count, toString(health)), healthCell(health).style});
+    sizes.push_back({formatted("{} {}", count, toString(health)), healthCell(health).style});
   }
   const Row title{
-      {fmt::format("Cluster {}:", snapshot.clusterId), Style::Bold},
-      {fmt::format("{} of {} up,", up, counted(brokers, "broker")), up == brokers ? Style::Green : Style::Red},
-      snapshot.controller ? Cell{fmt::format("controller {}", *snapshot.controller)}
+      {formatted("Cluster {}:", snapshot.clusterId), Style::Bold},
+      {formatted("{} of {} up,", up, counted(brokers, "broker")), up == brokers ? Style::Green : Style::Red},
+      snapshot.controller ? Cell{formatted("controller {}", *snapshot.controller)}
                           : Cell{"controller unknown", Style::Yellow}};
   return {.rows = {title, sizes}};
 }
@@ -163,7 +160,7 @@ Row unhealthyRow(const TopicStatus& topic, const PartitionStatus& partition) {
     replicas.push_back(replica.node);
     if (replica.isInSync) inSync.push_back(replica.node);
   }
-  return {textCell(fmt::format("{}-{}", topic.name, partition.partition)), healthCell(partition.health),
+  return {textCell(formatted("{}-{}", topic.name, partition.partition)), healthCell(partition.health),
           numberCell(partition.leader), textCell(joinList(replicas)), textCell(joinList(inSync))};
 }
 
@@ -197,14 +194,14 @@ Block groupTable(const Snapshot& snapshot, const ReportOptions& options) {
 }
 
 Block groupSummary(const GroupStatus& group, const ReportOptions& options) {
-  Row title{{fmt::format("{} {}:", group.isShareGroup() ? "Share group" : "Group", group.id), Style::Bold},
+  Row title{{formatted("{} {}:", group.isShareGroup() ? "Share group" : "Group", group.id), Style::Bold},
             stateCell(group)};
   const auto add = [&](std::string text, Style style) {
     title.back().text += ',';
     title.push_back({std::move(text), style});
   };
   if (group.error.empty()) add(counted(group.members.size(), "member"), Style::Plain);
-  if (group.coordinator) add(fmt::format("coordinator {}", *group.coordinator), Style::Plain);
+  if (group.coordinator) add(formatted("coordinator {}", *group.coordinator), Style::Plain);
   if (group.lag) add("lag " + numberCell(group.lag, options).text, group.lag > 0 ? Style::Yellow : Style::Green);
   if (group.rate && options.hasRates) add(rateCell(group.rate, options).text + " records/s", Style::Cyan);
   return {.rows = {title}};
@@ -213,7 +210,7 @@ Block groupSummary(const GroupStatus& group, const ReportOptions& options) {
 Block lagTable(const GroupStatus& group, const ReportOptions& options) {
   Block table =
       tableOf(group.members.empty() ? "lrrrr--" : "lrrrrll",
-              fmt::format("TOPIC,PARTITION,{},END,LAG,MEMBER,HOST", group.isShareGroup() ? "START" : "COMMITTED"));
+              formatted("TOPIC,PARTITION,{},END,LAG,MEMBER,HOST", group.isShareGroup() ? "START" : "COMMITTED"));
   for (const GroupPartition* consumed :
        ranked(group.partitions, [](const GroupPartition& read) { return read.lag != 0; })) {
     table.rows.push_back({textCell(consumed->partition.topic), numberCell(consumed->partition.partition),

@@ -1,20 +1,20 @@
 // klamm send: sends its arguments, files or the lines of standard input to a topic.
 
-#include <fmt/format.h>
 #include <klamm/producer.h>
 
 #include <algorithm>
 #include <atomic>
 #include <mutex>
 
+#include "base/format.h"
 #include "base/read_file.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "common/duration_option.h"
 #include "common/line_reader.h"
-#include "common/lists.h"
 #include "common/terminal.h"
 #include "common/tools.h"
+#include "json/json_text.h"
 #include "quick/record_json.h"
 #include "quick/send_topic.h"
 #include "schemas/encoder.h"
@@ -60,10 +60,10 @@ constexpr Option kSendOptions[] = {
 SchemaType schemaTypeOption(const Arguments& arguments, const std::string& option, const std::string& path) {
   const auto name = arguments.text(option);
   if (const auto type = schemas::schemaTypeOfFile(path); type && !name) return *type;
-  if (!name) throw UsageError(fmt::format("{} does not end in .avsc, .proto or .json: add --{}", path, option));
+  if (!name) throw UsageError(formatted("{} does not end in .avsc, .proto or .json: add --{}", path, option));
   for (const SchemaType type : {SchemaType::Avro, SchemaType::Protobuf, SchemaType::Json})
     if (lowerCase(serdes::schemaTypeName(type)) == lowerCase(*name)) return type;
-  throw UsageError(fmt::format("--{} must be avro, protobuf or json", option));
+  throw UsageError(formatted("--{} must be avro, protobuf or json", option));
 }
 
 SchemaReference parseReference(const std::string& name, const std::string& target) {
@@ -82,11 +82,11 @@ schemas::FieldEncoding sendEncoding(const Arguments& arguments, const std::strin
   const bool isFile = given && !choice.id && given != "latest";
   for (const char* option : {"schema-type", "reference"})
     if (!isFile && arguments.has(prefix + option))
-      throw UsageError(fmt::format("--{0}{1} needs --{0}schema FILE", prefix, option));
+      throw UsageError(formatted("--{0}{1} needs --{0}schema FILE", prefix, option));
   if (!given) {
-    if (!choice.message.empty()) throw UsageError(fmt::format("--{0}message needs --{0}schema", prefix));
+    if (!choice.message.empty()) throw UsageError(formatted("--{0}message needs --{0}schema", prefix));
     if (arguments.has("raw")) return {};
-    return {.advice = fmt::format("add --{}schema latest to encode it, or --raw to send it unchanged", prefix)};
+    return {.advice = formatted("add --{}schema latest to encode it, or --raw to send it unchanged", prefix)};
   }
   if (isFile) {
     choice.own = Schema{schemaTypeOption(arguments, prefix + "schema-type", *given), readTextFile(*given)};
@@ -223,8 +223,8 @@ class SendReport {
   }
   void addFailure(std::uint64_t input, std::string_view reason) {
     const std::uint64_t failures = ++failed_;
-    const std::string name = files_.empty() ? fmt::format("{} {}", inputName_, input) : files_.at(input - 1);
-    if (failures <= kMaxShown) reportError(fmt::format("{}: {}", name, reason));
+    const std::string name = files_.empty() ? formatted("{} {}", inputName_, input) : files_.at(input - 1);
+    if (failures <= kMaxShown) reportError(formatted("{}: {}", name, reason));
     failure_.signal();
   }
   /// Returns a descriptor that is readable after a failure.
@@ -233,25 +233,28 @@ class SendReport {
 
   [[nodiscard]] std::string text(const std::string& topic) {
     const std::lock_guard lock(mutex_);
-    std::string line = fmt::format("Sent {} record{} to {}", sent_, sent_ == 1 ? "" : "s", topic);
+    std::string line = formatted("Sent {} record{} to {}", sent_, sent_ == 1 ? "" : "s", topic);
     if (partitions_.size() == 1 && partitions_.begin()->second.firstOffset >= 0) {
       const auto& [partition, written] = *partitions_.begin();
-      line += fmt::format(", partition {}, offset{} {}", partition, sent_ == 1 ? "" : "s", written.firstOffset);
-      if (sent_ > 1) line += fmt::format(" to {}", written.lastOffset);
+      line += formatted(", partition {}, offset{} {}", partition, sent_ == 1 ? "" : "s", written.firstOffset);
+      if (sent_ > 1) line += formatted(" to {}", written.lastOffset);
     }
-    return line + (hasFailed() ? fmt::format("; stopped after {} failed.\n", failed_.load()) : ".\n");
+    return line + (hasFailed() ? formatted("; stopped after {} failed.\n", failed_.load()) : ".\n");
   }
 
-  /// The name of a topic that exists needs no escaping.
   [[nodiscard]] std::string json(const std::string& topic) {
     const std::lock_guard lock(mutex_);
-    const auto offsetText = [](std::int64_t offset) { return offset < 0 ? "null" : std::to_string(offset); };
-    std::vector<std::string> rows;
-    for (const auto& [partition, written] : partitions_)
-      rows.push_back(fmt::format(R"({{"partition":{},"records":{},"firstOffset":{},"lastOffset":{}}})", partition,
-                                 written.records, offsetText(written.firstOffset), offsetText(written.lastOffset)));
-    return fmt::format(R"({{"topic":"{}","sent":{},"failed":{},"partitions":[{}]}}{})", topic, sent_, failed_.load(),
-                       joinList(rows), '\n');
+    const auto offsetJson = [](std::int64_t offset) { return offset < 0 ? JsonText() : offset; };
+    std::vector<JsonText> rows;
+    for (const auto& [partition, written] : partitions_) {
+      rows.push_back(JsonText::object({{"partition", partition},
+                                       {"records", written.records},
+                                       {"firstOffset", offsetJson(written.firstOffset)},
+                                       {"lastOffset", offsetJson(written.lastOffset)}}));
+    }
+    const JsonText::Members summary{
+        {"topic", topic}, {"sent", sent_}, {"failed", failed_.load()}, {"partitions", JsonText::array(rows)}};
+    return JsonText::object(summary).text() + '\n';
   }
 
  private:
@@ -289,7 +292,7 @@ std::string failureText(const Error& error) {
   if (error.code() == ErrorCode::ClusterAuthorizationFailed)
     return "not acknowledged; this login needs Write on the topic: " + error.message();
   const bool isUncertain = error.retriable() || error.code() == ErrorCode::Closed;
-  return fmt::format("not acknowledged{}: {}", isUncertain ? ", but it may still be stored" : "", error.message());
+  return formatted("not acknowledged{}: {}", isUncertain ? ", but it may still be stored" : "", error.message());
 }
 
 /// Returns the next line, without what Windows programs put before and after it.
@@ -322,8 +325,8 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
       if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
       if (record.partition >= partitions)
         throw std::invalid_argument(
-            fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
-                        parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
+            formatted("topic '{}' has no partition {}{}", topic, *record.partition,
+                      parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
       producer.send(record, [&report, number](const RecordMetadata& sent, const Error& error) {
         if (error)
           report.addFailure(number, failureText(error));

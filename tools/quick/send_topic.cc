@@ -1,9 +1,9 @@
 #include "quick/send_topic.h"
 
-#include <fmt/format.h>
 #include <klamm/producer.h>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "common/client_log.h"
 #include "common/lists.h"
 #include "common/terminal.h"
@@ -38,37 +38,36 @@ void SendTopic::letBrokerCreate() {
   try {
     const auto partitions = creator.partitionsFor(name_);
     found_->partitions = static_cast<std::int32_t>(partitions.size());
-    say(fmt::format("The broker created topic '{}' with {} partition{}{}", name_, partitions.size(),
-                    pluralSuffix(partitions), suggestion.empty() ? "." : suggestion));
+    say(formatted("The broker created topic '{}' with {} partition{}{}", name_, partitions.size(),
+                  pluralSuffix(partitions), suggestion.empty() ? "." : suggestion));
   } catch (const TimeoutException&) {
     throw std::runtime_error(
-        fmt::format("topic '{}' does not exist, and the broker has not created it{}", name_, suggestion));
+        formatted("topic '{}' does not exist, and the broker has not created it{}", name_, suggestion));
   }
 }
 
 void SendTopic::create(std::int32_t partitions) {
   admin_->createTopics({{name_, partitions}}, {.timeout = timeout_}).all.get();
   found_->partitions = partitions;
-  say(fmt::format("Created topic '{}' with {} partition{} and default settings; klamm copy would keep the source's{}",
-                  name_, partitions, partitions == 1 ? "" : "s",
-                  found_->suggestion.empty() ? "." : found_->suggestion));
+  say(formatted("Created topic '{}' with {} partition{} and default settings; klamm copy would keep the source's{}",
+                name_, partitions, partitions == 1 ? "" : "s", found_->suggestion.empty() ? "." : found_->suggestion));
 }
 
 void SendTopic::admit(const RecordNeeds& needs) {
   if (isNew_ && needs.keepsPartition && needs.partitionCount <= 0)
     throw std::invalid_argument(
-        fmt::format("the line has a partition, but does not say how many partitions the new topic '{0}' needs. Create "
-                    "it first with "
-                    "klamm topics --create --topic {0} --partitions NUMBER, or add --repartition",
-                    name_));
+        formatted("the line has a partition, but does not say how many partitions the new topic '{0}' needs. Create "
+                  "it first with "
+                  "klamm topics --create --topic {0} --partitions NUMBER, or add --repartition",
+                  name_));
   if (needs.timestamp >= 0 && !needs.mayExpire) checkAge(needs.timestamp);
   if (found_->partitions == 0 && needs.keepsPartition) create(needs.partitionCount);
   if (found_->partitions == 0) letBrokerCreate();
   if (needs.keepsPartition && needs.hasKey && needs.partitionCount > 0 && needs.partitionCount != found_->partitions)
     throw std::invalid_argument(
-        fmt::format("the partition count of topic '{}' is {}, and the source's is {}, so the key would be misplaced. "
-                    "Add --repartition",
-                    name_, found_->partitions, needs.partitionCount));
+        formatted("the partition count of topic '{}' is {}, and the source's is {}, so the key would be misplaced. "
+                  "Add --repartition",
+                  name_, found_->partitions, needs.partitionCount));
 }
 
 TopicSettings SendTopic::readSettings() {
@@ -88,16 +87,16 @@ void SendTopic::checkAge(std::int64_t timestamp) {
     // An earlier line may have created the topic.
     const std::string cure =
         found_->partitions == 0
-            ? fmt::format(
+            ? formatted(
                   "create the topic first with klamm topics --create --topic {} --partitions NUMBER --config "
                   "retention.ms=-1",
                   name_)
-            : fmt::format(
+            : formatted(
                   "run klamm configs --alter --topic {} --add-config retention.ms=-1 and send the input from "
                   "this line on",
                   name_);
     throw std::invalid_argument(
-        fmt::format("{}. Use klamm copy, or {}. To send it anyway, add --allow-deletion", reason, cure));
+        formatted("{}. Use klamm copy, or {}. To send it anyway, add --allow-deletion", reason, cure));
   };
   if (!limits_) {
     const TopicSettings settings = readSettings();

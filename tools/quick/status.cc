@@ -1,12 +1,11 @@
 // klamm status, top and lag: print snapshots of a cluster, once or repeatedly.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <future>
 #include <thread>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/time_text.h"
 #include "common/client_config.h"
 #include "common/duration_option.h"
@@ -99,7 +98,7 @@ class SnapshotViewer {
   SnapshotViewer(std::string_view command, const Arguments& arguments)
       : arguments_(arguments),
         isLag_(command == "lag"),
-        properties_(quickProperties(arguments, fmt::format("klamm-{}", command))),
+        properties_(quickProperties(arguments, formatted("klamm-{}", command))),
         timeout_(durationOption(arguments, "timeout", Millis(2000))),
         inspector_(clientConfig(properties_, ClientKind::Admin), timeout_) {
     if (isLag_) {
@@ -152,7 +151,7 @@ class SnapshotViewer {
       if (n == 0 && !count && FullScreen::isAvailable()) screen.emplace();
       Blocks blocks = report(*snapshot, /*hasRates=*/true);
       if (screen) {
-        screen->show(std::move(blocks), fmt::format("Updated at {}. Press q to quit.", clockText(snapshot->takenAt)));
+        screen->show(std::move(blocks), formatted("Updated at {}. Press q to quit.", clockText(snapshot->takenAt)));
         continue;
       }
       if (n > 0) print("\n");
@@ -190,9 +189,9 @@ class SnapshotViewer {
   [[nodiscard]] std::string problemOf(const inspect::Snapshot& snapshot) const {
     if (!snapshot.error.empty() || !scope_.groups) return snapshot.error;
     if (snapshot.groups.empty())
-      return fmt::format("group '{}' does not exist; klamm lag lists the groups", *scope_.groups->begin());
+      return formatted("group '{}' does not exist; klamm lag lists the groups", *scope_.groups->begin());
     const inspect::GroupStatus& group = snapshot.groups.front();
-    return group.error.empty() || !group.findings.empty() ? "" : fmt::format("group '{}': {}", group.id, group.error);
+    return group.error.empty() || !group.findings.empty() ? "" : formatted("group '{}': {}", group.id, group.error);
   }
 
   [[nodiscard]] Blocks report(const inspect::Snapshot& snapshot, bool hasRates) const {

@@ -1,6 +1,5 @@
 // klamm tail: prints the last records of topics, and follows them.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 #include <poll.h>
 
@@ -9,6 +8,7 @@
 #include <set>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "common/arguments.h"
 #include "common/client_log.h"
 #include "common/duration_option.h"
@@ -84,7 +84,7 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
   if (arguments.text("offset") == "beginning") throw UsageError("--offset takes a number; use --from-beginning");
   for (const char* option : {"records", "offset"})
     if (arguments.int64(option).value_or(0) < 0)
-      throw UsageError(fmt::format("--{} must be 0 or more; for the last N records, use -n N", option));
+      throw UsageError(formatted("--{} must be 0 or more; for the last N records, use -n N", option));
   inspect::Search search = filterOptions(arguments);
   search.isBackward = starts == 0;
   search.isReadCommitted = config.get(klamm::config::isolationLevel, ClientKind::Consumer) == "read_committed";
@@ -130,7 +130,7 @@ Config streamConfig(const Config& config, std::atomic<bool>& hasGap) {
   const auto log = [warn = config.logSink(), &hasGap](LogLevel level, std::string_view line) {
     if (line.starts_with("resetting a position")) {
       hasGap = true;
-      reportError(fmt::format("records were deleted before tail could read them{}", line.substr(line.find(':'))));
+      reportError(formatted("records were deleted before tail could read them{}", line.substr(line.find(':'))));
     } else {
       warn(level, line);
     }
@@ -221,13 +221,13 @@ class Tail {
 
   /// Puts the topic before a note if there are several.
   [[nodiscard]] std::string about(std::string_view topic, const std::string& note) const {
-    return names_.size() > 1 ? fmt::format("{}: {}", topic, note) : note;
+    return names_.size() > 1 ? formatted("{}: {}", topic, note) : note;
   }
 
   TailedTopic planTopic(const std::string& name, const PropertyMap& properties, std::optional<std::int64_t> offset) {
     const TopicCheck check = checkTopic(properties, name, search_.timeout);
     if (check.partitions == 0)
-      throw std::runtime_error(fmt::format("topic '{}' does not exist{}", name, check.suggestion));
+      throw std::runtime_error(formatted("topic '{}' does not exist{}", name, check.suggestion));
     TailedTopic topic{.search = search_, .partitions = check.partitions};
     topic.search.topic = name;
     printer_.setPartitionCount(name, topic.partitions);
@@ -238,8 +238,8 @@ class Tail {
     for (const auto& [partition, range] : topic.plan.ranges) {
       topic.start[partition] = search_.isBackward ? range.end : range.begin;
       if (topic.search.from.contains(partition) && range.begin > offset)
-        say(about(name, fmt::format("Partition {} starts at offset {}; earlier records were deleted.", partition,
-                                    range.begin)));
+        say(about(name, formatted("Partition {} starts at offset {}; earlier records were deleted.", partition,
+                                  range.begin)));
     }
     return topic;
   }
@@ -260,13 +260,13 @@ class Tail {
       const char* const role = isKey ? "key" : "value";
       if (!field->warning.empty() && ambiguities_.size() < kMaxWarnings && !ambiguities_.contains(field->warning)) {
         ambiguities_.insert(field->warning);
-        notes_.push_back(about(record.topic, fmt::format("warning: the {} at {}:{} is ambiguous: {}", role,
-                                                         record.partition, record.offset, field->warning)));
+        notes_.push_back(about(record.topic, formatted("warning: the {} at {}:{} is ambiguous: {}", role,
+                                                       record.partition, record.offset, field->warning)));
       }
       if (field->problem.empty() || warnings_ == kMaxWarnings) continue;
       ++warnings_;
-      std::string note = fmt::format("warning: the {} at {}:{} is not decoded: {}", role, record.partition,
-                                     record.offset, field->problem);
+      std::string note = formatted("warning: the {} at {}:{} is not decoded: {}", role, record.partition, record.offset,
+                                   field->problem);
       if (isKey) note += "; if keys have no schema, add --raw-keys";
       if (warnings_ == kMaxWarnings) note += " (further such warnings are hidden)";
       notes_.push_back(about(record.topic, note));

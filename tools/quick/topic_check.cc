@@ -1,10 +1,9 @@
 #include "quick/topic_check.h"
 
-#include <fmt/format.h>
-
 #include <mutex>
 #include <set>
 
+#include "base/format.h"
 #include "client/logging/stderr_log.h"
 #include "common/client_log.h"
 #include "common/lists.h"
@@ -94,12 +93,12 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
         throw std::runtime_error(advice);
       }
       throw std::runtime_error(
-          fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",
-                      properties.at("bootstrap.servers")));
+          formatted("cannot reach {}: connection refused. Start a broker there, or name one with -b",
+                    properties.at("bootstrap.servers")));
     } catch (const TimeoutException&) {  // the warnings have given the cause
       if (const std::string advice = probe.loginAdvice(); !advice.empty()) throw std::runtime_error(advice);
-      throw std::runtime_error(fmt::format("no response from {} within {:g} s", properties.at("bootstrap.servers"),
-                                           std::chrono::duration<double>(timeout).count()));
+      throw std::runtime_error(formatted("no response from {} within {:g} s", properties.at("bootstrap.servers"),
+                                         std::chrono::duration<double>(timeout).count()));
     }
   }
 }

@@ -1,10 +1,9 @@
 #include "registry/fields.h"
 
-#include <fmt/format.h>
-
 #include <cmath>
 #include <cstdint>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "json/json.h"
 #include "serdes/schema_source.h"
@@ -28,13 +27,13 @@ const Json& fieldOf(const Json& object, const char* name) {
 
 std::string readText(const Json& object, const char* name, Code code) {
   const Json& value = fieldOf(object, name);
-  if (!value.is_string()) throw ApiError(code, fmt::format("\"{}\" must be a string", name));
+  if (!value.is_string()) throw ApiError(code, formatted("\"{}\" must be a string", name));
   return value.get<std::string>();
 }
 
 std::int32_t readInteger(const Json& value, const char* name, Code code) {
   if (!value.is_number_integer() || std::abs(value.get<double>()) > INT32_MAX)
-    throw ApiError(code, fmt::format("\"{}\" must be a 32-bit integer", name));
+    throw ApiError(code, formatted("\"{}\" must be a 32-bit integer", name));
   return value.get<std::int32_t>();
 }
 

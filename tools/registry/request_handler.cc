@@ -1,12 +1,10 @@
 #include "registry/request_handler.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <tuple>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "json/json.h"
@@ -22,7 +20,7 @@ constexpr std::size_t kMinParsedBytes = 2048;  // stands for the fixed cost of a
 constexpr std::int32_t kLatest = -1;
 
 ApiError unsupported(std::string_view feature) {
-  return {Code::NotPermitted, fmt::format("This registry does not support {}", feature)};
+  return {Code::NotPermitted, formatted("This registry does not support {}", feature)};
 }
 
 /// Removes the prefix for the default context or for all contexts, which are the same here.
@@ -74,7 +72,7 @@ std::string RequestHandler::parameter(std::string_view name) const {
 bool RequestHandler::flag(std::string_view name) const {
   const std::string value = lowerCase(parameter(name));
   if (!value.empty() && value != "true" && value != "false")
-    throw ApiError(Code::BadRequest, fmt::format("The parameter {} must be true or false", name));
+    throw ApiError(Code::BadRequest, formatted("The parameter {} must be true or false", name));
   return value == "true";
 }
 
@@ -85,7 +83,7 @@ bool RequestHandler::wantsOnlyDeleted() const {
 Json RequestHandler::page(Json list) const {
   const auto count = [&](std::string_view name, std::ptrdiff_t byDefault) {
     const auto value = parameter(name).empty() ? byDefault : parseDecimal<std::ptrdiff_t>(parameter(name));
-    if (!value) throw ApiError(Code::BadRequest, fmt::format("The parameter {} must be an integer", name));
+    if (!value) throw ApiError(Code::BadRequest, formatted("The parameter {} must be an integer", name));
     return std::min(*value < 0 ? byDefault : *value, std::ssize(list));
   };
   list.erase(list.begin(), list.begin() + count("offset", 0));
@@ -111,20 +109,19 @@ RequestHandler::VersionNumbers RequestHandler::numbersOf(const std::string& subj
 // Clients match the words of some errors, so those begin as Confluent's do.
 RequestHandler::VersionNumbers RequestHandler::requireSubject(bool includesDeleted) const {
   VersionNumbers numbers = numbersOf(path_.subject, includesDeleted);
-  if (numbers.empty()) throw ApiError(Code::SubjectNotFound, fmt::format("Subject '{}' not found.", path_.subject));
+  if (numbers.empty()) throw ApiError(Code::SubjectNotFound, formatted("Subject '{}' not found.", path_.subject));
   return numbers;
 }
 
 std::int32_t RequestHandler::requireVersion(bool includesDeleted) const {
   const std::int32_t number = path_.version == "latest" ? kLatest : parseDecimal<int>(path_.version).value_or(0);
   if (number < 1 && number != kLatest)
-    throw ApiError(
-        Code::InvalidVersion,
-        fmt::format("The specified version '{}' is not a valid version id. Use 'latest' or a positive integer",
-                    path_.version));
+    throw ApiError(Code::InvalidVersion,
+                   formatted("The specified version '{}' is not a valid version id. Use 'latest' or a positive integer",
+                             path_.version));
   const VersionNumbers numbers = requireSubject(includesDeleted);
   if (number != kLatest && !numbers.contains(number))
-    throw ApiError(Code::VersionNotFound, fmt::format("Version {} not found in subject '{}'", number, path_.subject));
+    throw ApiError(Code::VersionNotFound, formatted("Version {} not found in subject '{}'", number, path_.subject));
   if (number != kLatest) return number;
   // Clients pass deleted=true with every version, but must not write with a deleted schema.
   const VersionNumbers live = numbersOf(path_.subject, /*includesDeleted=*/false);
@@ -135,7 +132,7 @@ std::int32_t RequestHandler::requireId() const {
   const std::int32_t id =
       path_.id.empty() ? state_.idFor(lowerCase(path_.guid)) : parseDecimal<int>(path_.id).value_or(0);
   if (!state_.schemas.contains(id))
-    throw ApiError(Code::SchemaNotFound, fmt::format("Schema {}{} not found", path_.id, path_.guid));
+    throw ApiError(Code::SchemaNotFound, formatted("Schema {}{} not found", path_.id, path_.guid));
   return id;
 }
 
@@ -322,10 +319,9 @@ RequestHandler::CandidateSchema RequestHandler::readCandidate(bool isForRegistra
     }
     if (const Version* found = state_.find(subject, version);
         found == nullptr || (isForRegistration && found->isDeleted))
-      throw ApiError(
-          Code::InvalidSchema,
-          fmt::format("Invalid schema: the reference '{}' needs version {} of subject '{}'; register it first", name,
-                      version, subject));
+      throw ApiError(Code::InvalidSchema,
+                     formatted("Invalid schema: the reference '{}' needs version {} of subject '{}'; register it first",
+                               name, version, subject));
   }
   const bool normalizes = flag("normalize") || state_.effectiveSettings(path_.subject).normalizes.value_or(false);
   if (normalizes) std::ranges::sort(schema.references);
@@ -337,7 +333,7 @@ RequestHandler::CandidateSchema RequestHandler::readCandidate(bool isForRegistra
   const std::string guid = guidOf(schema);
   const std::int32_t id = state_.idFor(guid);
   if (id <= state_.lastId && state_.schemas.at(id).schema != schema)
-    throw ApiError(Code::InvalidSchema, fmt::format("Invalid schema: it has the same MD5 as schema {}", id));
+    throw ApiError(Code::InvalidSchema, formatted("Invalid schema: it has the same MD5 as schema {}", id));
   return {.schema = std::move(schema), .parsed = std::move(parsed), .guid = guid, .id = id};
 }
 
@@ -352,19 +348,19 @@ std::vector<std::string> RequestHandler::conflictsOf(const CandidateSchema& cand
   for (auto number = numbers.rbegin(); number != numbers.rend() && conflicts.empty(); ++number) {
     const Schema& schema = state_.schemas.at(versionAt(*number).id).schema;
     if (schema.type != candidate.schema.type)
-      return {fmt::format("version {} has the type {}, and only the level NONE allows another", *number,
-                          serdes::schemaTypeName(schema.type))};
+      return {formatted("version {} has the type {}, and only the level NONE allows another", *number,
+                        serdes::schemaTypeName(schema.type))};
     if (bytes > kMaxComparedBytes)
       throw ApiError(Code::TooLarge,
                      "The versions to compare exceed 32 MiB with their references: delete old versions");
     const auto old = parse(schema, &bytes);
     if (level.isBackward) {
       for (const std::string& change : candidate.parsed->incompatibilities(*old))
-        conflicts.push_back(fmt::format("the new schema cannot read data of version {}: {}", *number, change));
+        conflicts.push_back(formatted("the new schema cannot read data of version {}: {}", *number, change));
     }
     if (level.isForward) {
       for (const std::string& change : old->incompatibilities(*candidate.parsed))
-        conflicts.push_back(fmt::format("version {} cannot read data of the new schema: {}", *number, change));
+        conflicts.push_back(formatted("version {} cannot read data of the new schema: {}", *number, change));
     }
   }
   conflicts.resize(std::min(conflicts.size(), kMaxConflicts));
@@ -385,8 +381,8 @@ Json RequestHandler::registerSchema() {
   if (const auto conflicts = conflictsOf(candidate, live); !conflicts.empty())
     throw ApiError(
         Code::Incompatible,
-        fmt::format("Schema being registered is incompatible with an earlier schema for subject '{}' at level {}: {}",
-                    path_.subject, state_.effectiveSettings(path_.subject).level->name, fmt::join(conflicts, "; ")));
+        formatted("Schema being registered is incompatible with an earlier schema for subject '{}' at level {}: {}",
+                  path_.subject, state_.effectiveSettings(path_.subject).level->name, joinedWith(conflicts, "; ")));
   if (candidate.id > kMaxId) throw ApiError(Code::NotPermitted, "This registry has used up its ids");
   (void)parse(candidate.schema);  // the stored text must be within the parser's limits too
   Json response = describe(candidate.schema, candidate.guid);
@@ -419,15 +415,15 @@ void RequestHandler::store(const char* action, Json fields) {
   record_ = textOf(fields);
   if (record_.size() > kMaxRecordBytes)
     throw ApiError(Code::TooLarge,
-                   fmt::format("The schema takes {} bytes, but the limit is {}", record_.size(), kMaxRecordBytes));
+                   formatted("The schema takes {} bytes, but the limit is {}", record_.size(), kMaxRecordBytes));
 }
 
 void RequestHandler::remove(const VersionNumbers& numbers) {
   const bool isPermanent = flag("permanent");
   if (const auto use = state_.referrerOf(path_.subject, numbers, isPermanent))
     throw ApiError(Code::Referenced,
-                   fmt::format("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->version,
-                               use->subject, path_.subject, isPermanent ? "permanently " : ""));
+                   formatted("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->version,
+                             use->subject, path_.subject, isPermanent ? "permanently " : ""));
   store(isPermanent ? "purge" : "delete", {{"versions", numbers}});
 }
 
@@ -436,10 +432,10 @@ Json RequestHandler::deleteSubject() {
   const VersionNumbers live = numbersOf(path_.subject, /*includesDeleted=*/false);
   if (flag("permanent") && !live.empty())
     throw ApiError(Code::SubjectNotDeleted,
-                   fmt::format("First delete subject '{}' without permanent=true", path_.subject));
+                   formatted("First delete subject '{}' without permanent=true", path_.subject));
   if (!flag("permanent") && live.empty())
     throw ApiError(Code::SubjectDeleted,
-                   fmt::format("Subject '{}' was soft deleted; permanent=true removes it", path_.subject));
+                   formatted("Subject '{}' was soft deleted; permanent=true removes it", path_.subject));
   remove(live.empty() ? all : live);
   return live.empty() ? all : live;
 }
@@ -447,9 +443,9 @@ Json RequestHandler::deleteSubject() {
 Json RequestHandler::deleteVersion() {
   const std::int32_t number = requireVersion(/*includesDeleted=*/true);
   if (flag("permanent") && !versionAt(number).isDeleted)
-    throw ApiError(Code::VersionNotDeleted, fmt::format("First delete version {} without permanent=true", number));
+    throw ApiError(Code::VersionNotDeleted, formatted("First delete version {} without permanent=true", number));
   if (!flag("permanent") && versionAt(number).isDeleted)
-    throw ApiError(Code::VersionDeleted, fmt::format("Version {} was soft deleted; permanent=true removes it", number));
+    throw ApiError(Code::VersionDeleted, formatted("Version {} was soft deleted; permanent=true removes it", number));
   remove({number});
   return number;
 }
@@ -457,7 +453,7 @@ Json RequestHandler::deleteVersion() {
 Json RequestHandler::getSettings() {
   if (!path_.subject.empty() && !state_.settings.contains(path_.subject) && !flag("defaultToGlobal"))
     throw ApiError(request_.method == "GET" ? Code::NoSubjectSettings : Code::SubjectNotFound,
-                   fmt::format("Subject '{}' has no settings, so the global ones apply", path_.subject));
+                   formatted("Subject '{}' has no settings, so the global ones apply", path_.subject));
   return toJson(state_.effectiveSettings(path_.subject), "compatibilityLevel");
 }
 

@@ -1,10 +1,9 @@
 #include "registry/state.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "registry/fields.h"
 #include "security/crypto.h"
 #include "serdes/schema_source.h"
@@ -143,9 +142,9 @@ Settings State::effectiveSettings(const std::string& subject) const {
 }
 
 std::string guidOf(const Schema& schema) {
-  std::string input = fmt::format("{} {}:{}", serdes::schemaTypeName(schema.type), schema.text.size(), schema.text);
+  std::string input = formatted("{} {}:{}", serdes::schemaTypeName(schema.type), schema.text.size(), schema.text);
   for (const auto& [name, subject, version] : schema.references)
-    input += fmt::format(" {}:{} {}:{} {}", name.size(), name, subject.size(), subject, version);
+    input += formatted(" {}:{} {}:{} {}", name.size(), name, subject.size(), subject, version);
   serdes::Guid guid;
   security::md5(input).copy(reinterpret_cast<char*>(guid.data()), guid.size());
   return uuidText(guid);

@@ -1,7 +1,5 @@
 #include "registry/store.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <future>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/random.h"
 
 namespace klamm::registry {
@@ -97,7 +96,7 @@ Store::~Store() {
 }
 
 void Store::refuse(std::string_view problem) const {
-  throwError({ErrorCode::IllegalState, fmt::format("the topic {} {}", topic_, problem)});
+  throwError({ErrorCode::IllegalState, formatted("the topic {} {}", topic_, problem)});
 }
 
 // ---- Waiting ----
@@ -210,7 +209,7 @@ void Store::inspect() {
   const bool isEmpty = lastRead_ < 0;
   hadEarlierTopic_ = isEmpty && (!history_.isEmpty() || wasEverWritten());
   if (isEmpty && !hadEarlierTopic_ && partitionCount_ != 1)
-    refuse(fmt::format("has {} partitions, but must have one", partitionCount_));
+    refuse(formatted("has {} partitions, but must have one", partitionCount_));
   checkSettings(hadEarlierTopic_);
   isInspected_ = true;
 }
@@ -241,7 +240,7 @@ void Store::checkSettings(bool mayCorrect) {
     for (const auto& [key, value] : kTopicSettings) {
       if (entry.name != key || entry.value == value) continue;
       if (!mayCorrect)
-        refuse(fmt::format("could lose schemas with {}={}: set it to {}", key, entry.value.value_or(""), value));
+        refuse(formatted("could lose schemas with {}={}: set it to {}", key, entry.value.value_or(""), value));
       corrections.push_back({key, value});
     }
   }
@@ -268,7 +267,7 @@ void Store::restore() {
   } else if (!history_.hasStoredBeginning() && now < *lossSeenAt_ + wait) {
     std::this_thread::sleep_for(kStopCheckInterval);
   } else if (history_.lacksChanges()) {
-    refuse(fmt::format("has lost its records before offset {}, and no running registry has them. {}", start_, kAdvice));
+    refuse(formatted("has lost its records before offset {}, and no running registry has them. {}", start_, kAdvice));
   } else {
     const auto id = history_.isEmpty() ? kMinRandomId + systemRandom().below(kRandomIds)
                                        : static_cast<std::uint64_t>(history_.highestId()) + kReservedIds;
@@ -419,8 +418,8 @@ void Store::readRecord(const ConsumerRecord<std::string_view, std::string_view>&
   if (const Status read = history_.read(record.value.value_or("")); !read) {
     if (read.error().code() == ErrorCode::InconsistentTopicId)
       refuse("was replaced, and has other changes than this registry knows: restart the registry and its clients");
-    refuse(fmt::format("has a record at offset {} that the registry cannot use: {}. {}", record.offset,
-                       read.error().context(), kAdvice));
+    refuse(formatted("has a record at offset {} that the registry cannot use: {}. {}", record.offset,
+                     read.error().context(), kAdvice));
   }
   lastRead_ = record.offset;
   if (history_.storedReservation() == reservation) return;

@@ -1,8 +1,7 @@
 #include "schemas/decoder.h"
 
-#include <fmt/format.h>
-
 #include "base/encoding.h"
+#include "base/format.h"
 #include "serdes/registry_client.h"
 
 namespace klamm::tools::schemas {
@@ -20,7 +19,7 @@ DecodedField Decoder::decode(const RawField& raw) {
   if (const Status status = decodeInto(field, raw); !status) {
     if (isRegistryFailure(status.error())) throwError(status.error());
     field.problem = status.error().context();
-    if (field.schema) field.problem = fmt::format("schema {}: {}", field.schema->id, field.problem);
+    if (field.schema) field.problem = formatted("schema {}: {}", field.schema->id, field.problem);
     lastProblem_ = field.problem;
   }
   return field;
@@ -43,7 +42,7 @@ Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
   }
   KLAMM_TRY_ASSIGN(field.json, (*parsed)->toJson(frame.payload, message_, maxJsonBytes_));
   if (const std::string other = (*parsed)->otherRecordName(message_); !other.empty())
-    field.warning = fmt::format(
+    field.warning = formatted(
         "it is shown as {}, as Java reads it, but may be {} if Go's client or another writer that counts maps wrote "
         "it; "
         "in schema {}, declare the nested messages before the maps",

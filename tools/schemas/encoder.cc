@@ -1,7 +1,6 @@
 #include "schemas/encoder.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "common/terminal.h"
 #include "schemas/decoder.h"
 #include "serdes/registry_client.h"
@@ -51,9 +50,9 @@ Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const 
   for (const auto& [field, choice] : {std::pair(&key_, key.schema), std::pair(&value_, value.schema)}) {
     if (!choice) continue;
     if (const Status status = prepare(*field, *choice, registryConfig(properties), topic, checkTopic); !status)
-      throw std::runtime_error(fmt::format("cannot use the {}'s schema: {}", field->name, status.error().context()));
+      throw std::runtime_error(formatted("cannot use the {}'s schema: {}", field->name, status.error().context()));
     if (!field->validator)
-      warn(fmt::format("the {} is not validated: {}", field->name, field->validator.error().context()));
+      warn(formatted("the {} is not validated: {}", field->name, field->validator.error().context()));
   }
 }
 
@@ -73,7 +72,7 @@ Status Encoder::Field::selectMessage(std::string_view messageName) {
   KLAMM_TRY_ASSIGN(auto path, schema->findMessage(messageName));
   if (isMessageFixed && path != message)
     return fail(ErrorCode::IllegalArgument,
-                fmt::format("its message is {}, but the options select {}", messageName, schema->recordName(message)));
+                formatted("its message is {}, but the options select {}", messageName, schema->recordName(message)));
   KLAMM_TRY_ASSIGN(tag, serdes::SchemaTag::of(registered, tag.form, path));
   message = std::move(path);
   lastMessage = messageName;
@@ -127,7 +126,7 @@ void Encoder::encode(Field& field, std::optional<std::string_view>& data, std::s
   }
   const auto require = [&](const Status& status) {
     if (!status)
-      throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));
+      throw std::invalid_argument(formatted("cannot encode the {}: {}", field.name, status.error().context()));
   };
   require(field.selectMessage(message));
   if (field.validator && *field.validator) require((*field.validator)(*data));
@@ -141,11 +140,11 @@ void Encoder::checkPlain(Field& field, const Record& record) {
   if (field.advice.empty() || RawField::of(record, field.role).looksFramed()) return;
   const auto latest = latestSchema(registry_, record.topic, field.role);
   if (!latest)
-    throw std::invalid_argument(fmt::format("cannot tell whether the {} needs a schema: {}; {}", field.name,
-                                            latest.error().context(), field.advice));
+    throw std::invalid_argument(formatted("cannot tell whether the {} needs a schema: {}; {}", field.name,
+                                          latest.error().context(), field.advice));
   if (*latest)
-    throw std::invalid_argument(fmt::format("the subject '{}' has a schema, but the {} has none; {}",
-                                            (*latest)->subject, field.name, field.advice));
+    throw std::invalid_argument(formatted("the subject '{}' has a schema, but the {} has none; {}", (*latest)->subject,
+                                          field.name, field.advice));
   field.advice.clear();
 }
 

@@ -1,11 +1,10 @@
 #include "ui/actions.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <stdexcept>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "common/client_log.h"
 #include "common/lists.h"
 #include "schemas/registry_options.h"
@@ -30,7 +29,7 @@ class Turn {
   Turn(std::atomic<int>& running, std::string_view kind) : running_(running) {
     if (++running_ <= Actions::kMaxOfOneKind) return;
     --running_;
-    throw std::runtime_error(fmt::format("too many {} are running: try again", kind));
+    throw std::runtime_error(formatted("too many {} are running: try again", kind));
   }
   ~Turn() { --running_; }
   Turn(const Turn&) = delete;
@@ -43,7 +42,7 @@ class Turn {
 /// A cursor is "PARTITION:OFFSET,...".
 std::string cursorText(const inspect::Cursor& cursor) {
   std::string text;
-  for (const auto& [partition, offset] : cursor) text += fmt::format("{}:{},", partition, offset);
+  for (const auto& [partition, offset] : cursor) text += formatted("{}:{},", partition, offset);
   return text;
 }
 
@@ -142,7 +141,7 @@ std::optional<std::string> Actions::run(std::string_view name, const std::string
     const auto result = runWrite(name, request, {options_, collector_.liveBrokers(), isStopped_});
     return result ? std::optional(textOf(*result)) : std::nullopt;
   } catch (const Json::exception& error) {
-    throw std::invalid_argument(fmt::format("the request is malformed: {:.200}", error.what()));
+    throw std::invalid_argument(formatted("the request is malformed: {:.200}", error.what()));
   }
 }
 

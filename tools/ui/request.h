@@ -1,13 +1,12 @@
 #pragma once
 // Reads the fields of a POST request. Each function throws for a field of the wrong type.
 
-#include <fmt/format.h>
-
 #include <limits>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "ui/json.h"
 
@@ -26,7 +25,7 @@ template <class T>
 [[nodiscard]] T numberIn(std::string_view text, std::string_view name) {
   const auto number = parseDecimal<std::uint64_t>(text);
   if (!number || !std::in_range<T>(*number))
-    throw std::invalid_argument(fmt::format("{} must be an integer from 0 to {}", name, std::numeric_limits<T>::max()));
+    throw std::invalid_argument(formatted("{} must be an integer from 0 to {}", name, std::numeric_limits<T>::max()));
   return static_cast<T>(*number);
 }
 

@@ -1,9 +1,9 @@
 #include "ui/timeline.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
+
+#include "base/format.h"
 
 namespace klamm::tools::ui {
 namespace {
@@ -23,7 +23,7 @@ class ChangeFinder {
   std::vector<Event> find() && {
     for (const NodeStatus& node : now_.nodes) compare(node);
     if (now_.controller && now_.controller != before_.controller)
-      event("controller", fmt::format("Node {} is the active controller", *now_.controller));
+      event("controller", formatted("Node {} is the active controller", *now_.controller));
     for (const bool isInternal : {false, true}) {
       for (const inspect::TopicStatus& topic : now_.topics)
         if (topic.isInternal == isInternal) compare(topic);
@@ -44,7 +44,7 @@ class ChangeFinder {
     const auto old = std::ranges::find(before_.nodes, node.id, &NodeStatus::id);
     if (node.state == NodeStatus::State::Unknown || (old != before_.nodes.end() && old->state == node.state)) return;
     event(node.state == NodeStatus::State::Up ? "node-up" : "node-down",
-          fmt::format("Node {} is {}", node.id, toString(node.state)));
+          formatted("Node {} is {}", node.id, toString(node.state)));
   }
 
   void compare(const inspect::TopicStatus& topic) {
@@ -65,21 +65,21 @@ class ChangeFinder {
     };
     for (const auto& replica : old.replicas)
       if (replica.isInSync && !isInSync(partition, replica.node))
-        add("isr-shrink", fmt::format("Node {} left the ISR", replica.node));
+        add("isr-shrink", formatted("Node {} left the ISR", replica.node));
     for (const auto& replica : partition.replicas)
       if (replica.isInSync && !isInSync(old, replica.node))
-        add("isr-expand", fmt::format("Node {} joined the ISR", replica.node));
+        add("isr-expand", formatted("Node {} joined the ISR", replica.node));
     if (old.leader == partition.leader) {
       if (old.leader && old.leaderEpoch && partition.leaderEpoch > old.leaderEpoch)
-        add("leader", fmt::format("Node {} is the leader of a new epoch", *old.leader));
+        add("leader", formatted("Node {} is the leader of a new epoch", *old.leader));
       return;
     }
     if (!partition.leader)
-      add("offline", fmt::format("No leader after node {}", *old.leader));
+      add("offline", formatted("No leader after node {}", *old.leader));
     else if (old.leader)
-      add("leader", fmt::format("Node {} replaced node {} as leader", *partition.leader, *old.leader));
+      add("leader", formatted("Node {} replaced node {} as leader", *partition.leader, *old.leader));
     else
-      add("leader", fmt::format("Node {} became leader", *partition.leader));
+      add("leader", formatted("Node {} became leader", *partition.leader));
   }
 
   const inspect::Snapshot& before_;

@@ -1,7 +1,6 @@
 // klamm ui: serves the web console for any cluster.
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "common/duration_option.h"
@@ -40,15 +39,15 @@ std::string readToken(const std::string& path) {
   const std::string token(trimmed(*text));
   const bool isPlain = lowerCase(token).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-._~+/=") == token.npos;
   if (token.size() < kShortest || token.size() > kLongest || !isPlain)
-    throw ToolError(fmt::format("the token in {} must have {} to {} letters, digits or characters from -._~+/=", path,
-                                kShortest, kLongest));
+    throw ToolError(formatted("the token in {} must have {} to {} letters, digits or characters from -._~+/=", path,
+                              kShortest, kLongest));
   return token;
 }
 
 ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   if (!arguments.words().empty())
     throw UsageError(
-        fmt::format("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
+        formatted("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
   arguments.rejectTogether("metrics-only", {"allow-writes", "registry"});
   ui::ConsoleOptions options{.client = quickProperties(arguments, "klamm-ui"),
                              .allowedHosts = arguments.all("allow-host"),
@@ -78,8 +77,8 @@ int runUi(const Arguments& arguments) {
   if (arguments.has("json"))
     print(ui::textOf({{"url", console.url()}, {"token", console.token()}, {"link", console.link()}}) + "\n");
   else if (isTerminal(1))
-    print(fmt::format("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n", consoleKind(options),
-                      options.client.at("bootstrap.servers"), console.link()));
+    print(formatted("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n", consoleKind(options),
+                    options.client.at("bootstrap.servers"), console.link()));
   else
     print(console.link() + "\n");
   stop.wait();

@@ -3,13 +3,13 @@
 
 #include "ui/writes.h"
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 #include <klamm/producer.h>
 
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "common/client_log.h"
 #include "common/lists.h"
 #include "inspect/node_monitor.h"
@@ -84,7 +84,7 @@ class Write {
     const auto partition = maybeNumber<std::int32_t>(request_, "partition");
     // A producer would create a missing topic, and wait for a missing partition.
     const auto partitions = std::ssize(lookUp(admin_.describeTopics({topic})).at(topic).partitions);
-    if (partition >= partitions) throw std::invalid_argument(fmt::format("partition must be 0 to {}", partitions - 1));
+    if (partition >= partitions) throw std::invalid_argument(formatted("partition must be 0 to {}", partitions - 1));
     std::vector<Header> headers;
     for (const Json& header : request_.at("headers"))
       headers.push_back(
@@ -106,11 +106,11 @@ class Write {
     SendFuture sent = producer.send(record);
     await(producer, sent);
     Json result = {{"warnings", warnings}};
-    const Error error = inspect::whenDone(sent, [&](const RecordMetadata& stored) {
+    const Status status = inspect::whenDone(sent, [&](const RecordMetadata& stored) {
       result["partition"] = stored.partition;
       result["offset"] = exact(stored.offset < 0 ? std::nullopt : std::optional(stored.offset));
     });
-    if (error) failChange(error);
+    if (!status) failChange(status.error());
     return result;
   }
 
@@ -154,8 +154,7 @@ class Write {
     if (!error) return {};
     const auto moved = std::ranges::count_if(result.values, [&](const auto& entry) { return !errorOf(entry.second); });
     if (moved > 0)
-      throw UnknownOutcome(
-          fmt::format("only {} of {} partitions were reset: {}", moved, starts.size(), error.message()));
+      throw UnknownOutcome(formatted("only {} of {} partitions were reset: {}", moved, starts.size(), error.message()));
     if (error.code() == (isShareGroup ? ErrorCode::NonEmptyGroup : ErrorCode::UnknownMemberId))
       throw std::invalid_argument("the group has members: stop them first");
     failChange(error);

@@ -41,10 +41,9 @@
  * the _free function for its type; all of these accept NULL. A pointer to const is valid as long as the object it
  * came from or, in a callback, until the callback returns. Functions copy their arguments before they return.
  *
- * STRUCTS start with `struct_size`. Set it to the struct's size. This lets later versions add fields without
- * breaking compiled programs. Only klamm_header_t and klamm_property_t have no size field; they never grow. A zeroed
- * struct with its size set is valid and selects the defaults. In an array, the first element's struct_size applies
- * to all elements. The library rejects a struct with a nonzero field that it does not know.
+ * STRUCTS start with `struct_size`. Set it to the struct's size. Only klamm_header_t and klamm_property_t have no
+ * size field. A zeroed struct with its size set is valid and selects the defaults. In an array, only the first
+ * element needs its struct_size.
  *
  * TEXT is NUL-terminated UTF-8. If a name or a setting from the cluster contains a NUL, you get U+FFFD in its place.
  * A topic's name, which cannot legally contain one, may end there instead.
@@ -68,8 +67,7 @@
  * structs without bit-fields, and has no variadic functions. klamm_producer_send_batch, klamm_deliveries_read and
  * klamm_records_read take arrays, so one call handles many records.
  *
- * VERSIONS. Within libklamm-c.so.1, functions and fields may be added but are never changed or removed. In a
- * struct that the library owns, check struct_size before you read a field that an older library lacks. */
+ * VERSIONS. Before 1.0, recompile your program for each minor version. The soname contains it. */
 #ifndef KLAMM_H
 #define KLAMM_H
 
@@ -230,7 +228,7 @@ KLAMM_API int32_t klamm_partitions_set_metadata(klamm_partitions_t* partitions, 
 
 /* ---- Producer ---------------------------------------------------------------------------------------------------- */
 
-/* A record header. This struct never grows, so it has no struct_size. */
+/* A record header. */
 typedef struct klamm_header {
   const char* key;
   size_t key_size;

@@ -44,7 +44,7 @@ KLAMM_API void klamm_admin_free(klamm_admin_t* admin);
 
 /* ---- Topics ------------------------------------------------------------------------------------------------------ */
 
-/* A topic setting. This struct never grows, so it has no struct_size. */
+/* A topic setting. */
 typedef struct klamm_property {
   const char* name;
   const char* value;

@@ -28,7 +28,7 @@ void c::AdminCall::refuseFlags(const klamm_admin_options_t& options) {
   require(options.require_stable == 0, "this call does not support require_stable");
 }
 
-Error c::AdminCall::await(std::function<Error()> finish) {
+Status c::AdminCall::await(std::function<Status()> finish) {
   state_->isStarted = true;
   if (state_->completion) {
     state_->completion->finishWith(std::move(finish));
@@ -76,12 +76,10 @@ NewTopic newTopicOf(const klamm_new_topic_t& given) {
 }  // namespace
 
 int32_t klamm_admin_new(const klamm_config_t* config, klamm_admin_t** admin, klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
+  return c::guarded(config, error, [&]() -> Status {
     if (admin == nullptr) return c::illegalArgument("the output pointer for the admin client is NULL");
     auto created = std::make_unique<klamm_admin>();
-    auto network = detail::NetworkAdmin::start(config->config);
-    if (!network) return network.error();
-    created->network = *std::move(network);
+    KLAMM_TRY_ASSIGN(created->network, detail::NetworkAdmin::start(config->config));
     *admin = created.release();
     return {};
   });
@@ -92,7 +90,7 @@ void klamm_admin_free(klamm_admin_t* admin) {
 }
 
 int32_t klamm_admin_close(klamm_admin_t* admin, int64_t timeout_ms, klamm_error_t** error) {
-  return c::guarded(admin, error, [&]() -> Error {
+  return c::guarded(admin, error, [&]() -> Status {
     admin->calls->drain(c::millis(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? c::kForever : timeout_ms));
     admin->network->close();
     return {};
@@ -146,7 +144,7 @@ int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, i
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(topic != nullptr, "the topic is NULL");
     const std::map<std::string, NewPartitions> request = {{topic, {.totalCount = total_count}}};
-    const auto finish = [name = std::string(topic)](const auto& outcomes) { return outcomes.at(name).error; };
+    const auto finish = [name = std::string(topic)](const auto& outcomes) { return toStatus(outcomes.at(name).error); };
     return call.run<admin::Outcomes<std::string, admin::Nothing>>(finish, &admin::createPartitions, request);
   });
 }

@@ -24,7 +24,7 @@
 
 /// Implements klamm_admin_t. Threading: any thread.
 struct klamm_admin : klamm::c::Handle<klamm::c::HandleKind::Admin> {
-  std::unique_ptr<klamm::detail::PendingCalls> calls = klamm::detail::PendingCalls::make();
+  std::unique_ptr<klamm::detail::PendingCalls> calls = std::make_unique<klamm::detail::PendingCalls>();
   std::unique_ptr<klamm::detail::NetworkAdmin> network = {};  // last, because its callbacks end the calls
 };
 
@@ -39,10 +39,10 @@ class AdminCall {
   /// Calls `function`, such as admin::createTopics. Then `finish(response)` writes the outputs and returns the call's
   /// error. It runs in this function or in klamm_queue_run(), so it must own what it captures.
   template <class Response, class Finish, class Function, class... Arguments>
-  [[nodiscard]] Error run(Finish finish, Function function, Arguments&&... arguments) {
+  [[nodiscard]] Status run(Finish finish, Function function, Arguments&&... arguments) {
     const auto options = optionsFor(function);
     const auto response = std::make_shared<std::optional<Response>>();
-    std::function<Error()> finishCall = [response, finish = std::move(finish)]() -> Error {
+    std::function<Status()> finishCall = [response, finish = std::move(finish)]() -> Status {
       if (!*response) throw std::bad_alloc();  // the only reason for a call to drop its callback
       return finish(**response);
     };
@@ -56,7 +56,7 @@ class AdminCall {
   /// Like run(), for a function with an outcome per key. Sets *out to one entry per key, and returns the first error.
   /// `fill(entry, key, value)` completes the entries that have no error.
   template <class Value, class Key, class List, class Fill, class... Call>
-  [[nodiscard]] Error runForEach(const std::vector<Key>& keys, List** out, Fill fill, Call&&... call) {
+  [[nodiscard]] Status runForEach(const std::vector<Key>& keys, List** out, Fill fill, Call&&... call) {
     const auto finish = [keys, out, fill](const admin::Outcomes<Key, Value>& outcomes) {
       auto list = std::make_unique<List>();
       Error first;
@@ -67,17 +67,17 @@ class AdminCall {
         if (!error) fill(entry, key, value);
       }
       if (out != nullptr) *out = list.release();
-      return first;
+      return toStatus(std::move(first));
     };
     return run<admin::Outcomes<Key, Value>>(finish, std::forward<Call>(call)...);
   }
 
   /// Like run(), for a function with one outcome. On success, sets *out to a list that `fill(list, value)` has filled.
   template <class Value, class List, class Fill, class... Call>
-  [[nodiscard]] Error runForOne(List** out, Fill fill, Call&&... call) {
+  [[nodiscard]] Status runForOne(List** out, Fill fill, Call&&... call) {
     if (out == nullptr) return illegalArgument("the output pointer is NULL");
-    const auto finish = [out, fill](const admin::Outcome<Value>& outcome) -> Error {
-      if (outcome.error) return outcome.error;
+    const auto finish = [out, fill](const admin::Outcome<Value>& outcome) -> Status {
+      if (outcome.error) return fail(outcome.error);
       auto list = std::make_unique<List>();
       fill(*list, outcome.value);
       *out = list.release();
@@ -102,7 +102,7 @@ class AdminCall {
     void arrive() noexcept;
   };
 
-  [[nodiscard]] Error await(std::function<Error()> finish);
+  [[nodiscard]] Status await(std::function<Status()> finish);
   /// Converts the options to the function's struct. Throws if one is set that the struct lacks.
   template <class... Parameters>
   [[nodiscard]] auto optionsFor(void (*)(admin::Router&, Parameters...)) const {
@@ -129,7 +129,7 @@ class AdminCall {
 template <class Body>
 [[nodiscard]] std::int32_t adminCall(klamm_admin_t* admin, const klamm_admin_options_t* options, klamm_error_t** error,
                                      Body&& body) noexcept {
-  return guarded(admin, error, [&]() -> Error {
+  return guarded(admin, error, [&]() -> Status {
     AdminCall call(*admin, options);
     return body(call);
   });
@@ -149,8 +149,7 @@ template <class Value, class List, class Function, class Fill>
                                          const klamm_admin_options_t* options, List** out, klamm_error_t** error,
                                          Function function, Fill fill) noexcept {
   return adminCall(admin, options, out, error, [&](AdminCall& call) {
-    std::vector<std::string> names;
-    throwIfError(namesOf(given, count, names));
+    const std::vector<std::string> names = valueOrThrow(namesOf(given, count));
     return call.runForEach<Value>(names, out, fill, function, names);
   });
 }
@@ -160,18 +159,15 @@ inline constexpr auto kNoValue = [](auto&, const auto&, const admin::Nothing&) {
 
 /// Throws IllegalArgumentException unless `isValid`.
 inline void require(bool isValid, const char* problem) {
-  if (!isValid) throwError(illegalArgument(problem));
+  if (!isValid) throwError({ErrorCode::IllegalArgument, problem});
 }
 
 /// Copies the caller's array of size-prefixed structs. Throws if it is invalid.
 template <class T>
 [[nodiscard]] std::vector<T> structsIn(const T* given, std::size_t count) {
   require(given != nullptr || count == 0, "an array or struct is NULL");
-  std::vector<T> structs(count);
-  for (std::size_t i = 0; i < count; ++i)
-    throwIfError(
-        readSized(reinterpret_cast<const unsigned char*>(given) + i * sizeOf(given), sizeOf(given), structs[i]));
-  return structs;
+  if (count != 0) throwIfError(checkSized(given));
+  return {given, given + count};
 }
 
 }  // namespace klamm::c

@@ -59,7 +59,7 @@ ConfigResource resourceOf(const klamm_config_resource_t& given) {
   c::require(given.reserved == 0, "reserved is not 0");
   for (const Type type : {Type::Topic, Type::Broker, Type::BrokerLogger, Type::ClientMetrics, Type::Group})
     if (given.type == static_cast<std::int32_t>(type)) return {type, given.name};
-  throwError(c::illegalArgument("the type of a resource is unknown"));
+  throwError({ErrorCode::IllegalArgument, "the type of a resource is unknown"});
 }
 
 AlterConfigOp changeOf(const klamm_alter_config_op_t& given) {
@@ -175,9 +175,9 @@ int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, const char* g
   return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
     using Outcomes = admin::Outcomes<std::string, ShareGroupOffsets>;
     const auto request = selectionOf(group, partitions);
-    const auto finish = [name = std::string(group), results](const Outcomes& outcomes) -> Error {
+    const auto finish = [name = std::string(group), results](const Outcomes& outcomes) -> Status {
       const auto& outcome = outcomes.at(name);
-      if (outcome.error) return outcome.error;
+      if (outcome.error) return fail(outcome.error);
       auto list = std::make_unique<klamm_results>();
       Error first;
       for (const auto& [partition, at] : outcome.value) {
@@ -192,7 +192,7 @@ int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, const char* g
                                                      .lag = at.lag.value_or(-1)});
       }
       if (results != nullptr) *results = list.release();
-      return first;
+      return toStatus(std::move(first));
     };
     return call.run<Outcomes>(finish, &admin::listShareGroupOffsets, request);
   });
@@ -217,8 +217,7 @@ int32_t klamm_admin_delete_share_group_offsets(klamm_admin_t* admin, const char*
                                                klamm_results_t** results, klamm_error_t** error) {
   return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
-    std::vector<std::string> names;
-    throwIfError(c::namesOf(topics, count, names));
+    const std::vector<std::string> names = valueOrThrow(c::namesOf(topics, count));
     return call.runForEach<admin::Nothing>(names, results, c::kNoValue, &admin::deleteShareGroupOffsets, group, names);
   });
 }

@@ -39,8 +39,9 @@ namespace {
 
 /// Throws IllegalArgumentException if the pointer and the size contradict each other.
 [[nodiscard]] Bytes copyOf(const void* data, std::size_t size) {
-  if (data == nullptr && size != 0) throwError(c::illegalArgument("the assignor's data is NULL and its size is not 0"));
-  if (size > INT32_MAX) throwError(c::illegalArgument("the assignor's data is too large"));
+  if (data == nullptr && size != 0)
+    throwError({ErrorCode::IllegalArgument, "the assignor's data is NULL and its size is not 0"});
+  if (size > INT32_MAX) throwError({ErrorCode::IllegalArgument, "the assignor's data is too large"});
   const auto* first = static_cast<const std::byte*>(data);
   return {first, first + size};
 }
@@ -125,25 +126,21 @@ class CAssignor final : public PartitionAssignor {
 
 int32_t klamm_consumer_new_with_assignors(const klamm_config_t* config, const klamm_assignor_t* assignors, size_t count,
                                           klamm_consumer_t** consumer, klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
+  return c::guarded(config, error, [&]() -> Status {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     if (assignors == nullptr && count != 0) return c::illegalArgument("the assignors are NULL");
     auto created = std::make_unique<klamm_consumer>();
     std::vector<std::shared_ptr<PartitionAssignor>> adapters;
     for (std::size_t i = 0; i < count; ++i) {
-      const std::size_t size = c::sizeOf(assignors);
-      klamm_assignor_t functions;
-      if (Error failure = c::readSized(reinterpret_cast<const unsigned char*>(assignors) + i * size, size, functions))
-        return failure;
+      KLAMM_TRY(c::checkSized(assignors));
+      const klamm_assignor_t& functions = assignors[i];
       if (functions.name == nullptr || functions.assign == nullptr)
         return c::illegalArgument("name or assign of an assignor is NULL");
       if (functions.reserved != 0) return c::illegalArgument("reserved is not 0");
       adapters.push_back(std::make_shared<CAssignor>(*created, functions));
     }
     created->log = client::logOf(config->config);
-    Error failure;
-    created->backend = detail::makeConsumerBackend(config->config, failure, std::move(adapters));
-    if (failure) return failure;
+    KLAMM_TRY_ASSIGN(created->backend, detail::makeConsumerBackend(config->config, std::move(adapters)));
     *consumer = created.release();
     return {};
   });
@@ -169,7 +166,7 @@ const char* klamm_rebalance_rack(const klamm_rebalance_t* rebalance, int32_t bro
 
 int32_t klamm_rebalance_assign(klamm_rebalance_t* rebalance, size_t index, const klamm_partitions_t* partitions,
                                const void* data, size_t size, klamm_error_t** error) {
-  return c::guarded(rebalance, error, [&]() -> Error {
+  return c::guarded(rebalance, error, [&]() -> Status {
     if (index >= rebalance->members.size()) return c::illegalArgument("the member's index is out of range");
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     rebalance->result[rebalance->members[index].id] = {c::partitionsIn(*partitions), copyOf(data, size)};

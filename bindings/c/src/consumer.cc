@@ -52,24 +52,21 @@ class CListener final : public RebalanceListener {
   const klamm_rebalance_listener_t functions_;
 };
 
-[[nodiscard]] Error listenerOf(klamm_consumer& consumer, const klamm_rebalance_listener_t* given,
-                               std::shared_ptr<RebalanceListener>& listener) {
-  if (given == nullptr) return {};
-  klamm_rebalance_listener_t functions;
-  if (Error failure = c::readSized(given, functions)) return failure;
-  listener = std::make_shared<CListener>(consumer, functions);
-  return {};
+[[nodiscard]] Result<std::shared_ptr<RebalanceListener>> listenerOf(klamm_consumer& consumer,
+                                                                    const klamm_rebalance_listener_t* given) {
+  if (given == nullptr) return nullptr;
+  KLAMM_TRY(c::checkSized(given));
+  return std::make_shared<CListener>(consumer, *given);
 }
 
-[[nodiscard]] Error closeOptionsOf(int64_t timeout_ms, int32_t membership, CloseOptions& options) {
+[[nodiscard]] Result<CloseOptions> closeOptionsOf(int64_t timeout_ms, int32_t membership) {
   static_assert(KLAMM_LEAVE_GROUP == static_cast<int>(GroupMembershipOperation::LeaveGroup) &&
                 KLAMM_REMAIN_IN_GROUP == static_cast<int>(GroupMembershipOperation::RemainInGroup));
   if (membership < KLAMM_DEFAULT_MEMBERSHIP || membership > KLAMM_REMAIN_IN_GROUP)
     return c::illegalArgument(
         "membership must be KLAMM_DEFAULT_MEMBERSHIP, KLAMM_LEAVE_GROUP or KLAMM_REMAIN_IN_GROUP");
-  options.timeout = c::timeoutOf(timeout_ms).value_or(options.timeout);
-  options.groupMembershipOperation = static_cast<GroupMembershipOperation>(membership);
-  return {};
+  return CloseOptions{.timeout = c::timeoutOf(timeout_ms).value_or(CloseOptions().timeout),
+                      .groupMembershipOperation = static_cast<GroupMembershipOperation>(membership)};
 }
 
 /// librdkafka starts at the offsets of an assignment. Programs pass 0 or less as a placeholder.
@@ -97,31 +94,27 @@ void klamm_consumer_free(klamm_consumer_t* consumer) {
 
 int32_t klamm_consumer_subscribe(klamm_consumer_t* consumer, const char* const* topics, size_t count,
                                  const klamm_rebalance_listener_t* listener, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    std::vector<std::string> names;
-    std::shared_ptr<RebalanceListener> adapter;
-    if (Error failure = c::namesOf(topics, count, names)) return failure;
-    if (Error failure = listenerOf(*consumer, listener, adapter)) return failure;
+  return c::guarded(consumer, error, [&]() -> Status {
+    KLAMM_TRY_ASSIGN(std::vector<std::string> names, c::namesOf(topics, count));
+    KLAMM_TRY_ASSIGN(auto adapter, listenerOf(*consumer, listener));
     return consumer->backend->subscribe(std::move(names), std::move(adapter));
   });
 }
 
 int32_t klamm_consumer_subscribe_pattern(klamm_consumer_t* consumer, const char* pattern,
                                          const klamm_rebalance_listener_t* listener, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (pattern == nullptr) return c::illegalArgument("the pattern is NULL");
-    std::shared_ptr<RebalanceListener> adapter;
-    if (Error failure = listenerOf(*consumer, listener, adapter)) return failure;
+    KLAMM_TRY_ASSIGN(auto adapter, listenerOf(*consumer, listener));
     return consumer->backend->subscribePattern(pattern, std::move(adapter));
   });
 }
 
 int32_t klamm_consumer_subscribe_on_broker(klamm_consumer_t* consumer, const char* pattern,
                                            const klamm_rebalance_listener_t* listener, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (pattern == nullptr) return c::illegalArgument("the pattern is NULL");
-    std::shared_ptr<RebalanceListener> adapter;
-    if (Error failure = listenerOf(*consumer, listener, adapter)) return failure;
+    KLAMM_TRY_ASSIGN(auto adapter, listenerOf(*consumer, listener));
     return consumer->backend->subscribeOnBroker({pattern}, std::move(adapter));
   });
 }
@@ -131,9 +124,9 @@ int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_error_t** e
 }
 
 int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    if (Error failure = consumer->backend->assign(c::partitionsIn(*partitions))) return failure;
+    KLAMM_TRY(consumer->backend->assign(c::partitionsIn(*partitions)));
     warnAboutOffsets(*partitions, consumer->log);
     return {};
   });
@@ -144,8 +137,7 @@ int32_t klamm_consumer_subscription(klamm_consumer_t* consumer, klamm_topics_t**
 }
 
 int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {
-  return c::outputList<TopicPartitions>(consumer, partitions, error,
-                                        [&](auto& result) { return consumer->backend->assignment(result); });
+  return c::outputList(consumer, partitions, error, [&] { return consumer->backend->assignment(); });
 }
 
 int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
@@ -155,7 +147,7 @@ int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klam
 }
 
 int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     detail::FetchedRecords none;
     return consumer->backend->poll(Millis(0), none, {.maxRecords = 0});
   });
@@ -163,36 +155,34 @@ int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** er
 
 int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_records_t** records,
                             klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (records == nullptr || (*records != nullptr && !c::isA(*records)))
       return c::illegalArgument("records must point to NULL or to an earlier result");
     auto created = *records == nullptr ? std::make_unique<klamm_records>() : nullptr;
     klamm_records& taken = created ? *created : **records;
     taken.clear();
-    if (Error failure = consumer->backend->poll(Millis(0), taken.result, {.maxRecords = limit, .onlyTakes = true}))
-      return failure;
+    KLAMM_TRY(consumer->backend->poll(Millis(0), taken.result, {.maxRecords = limit, .onlyTakes = true}));
     if (created) *records = created.release();
     return {};
   });
 }
 
 int32_t klamm_consumer_pause(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     return c::isA(partitions) ? consumer->backend->pause(c::partitionsIn(*partitions))
                               : c::illegalArgument("the list is NULL");
   });
 }
 
 int32_t klamm_consumer_resume(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     return c::isA(partitions) ? consumer->backend->resume(c::partitionsIn(*partitions))
                               : c::illegalArgument("the list is NULL");
   });
 }
 
 int32_t klamm_consumer_paused(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {
-  return c::outputList<TopicPartitions>(consumer, partitions, error,
-                                        [&](auto& result) { return consumer->backend->paused(result); });
+  return c::outputList(consumer, partitions, error, [&] { return consumer->backend->paused(); });
 }
 
 void klamm_consumer_wakeup(klamm_consumer_t* consumer) {
@@ -205,35 +195,34 @@ int32_t klamm_consumer_close(klamm_consumer_t* consumer, int64_t timeout_ms, kla
 
 int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
                                   klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    CloseOptions options;
-    if (Error failure = closeOptionsOf(timeout_ms, membership, options)) return failure;
+  return c::guarded(consumer, error, [&]() -> Status {
+    KLAMM_TRY_ASSIGN(const CloseOptions options, closeOptionsOf(timeout_ms, membership));
     return consumer->backend->close(options);
   });
 }
 
 int32_t klamm_consumer_close_async(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
                                    klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    CloseOptions options;
-    if (Error failure = closeOptionsOf(timeout_ms, membership, options)) return failure;
+  return c::guarded(consumer, error, [&]() -> Status {
+    KLAMM_TRY_ASSIGN(const CloseOptions options, closeOptionsOf(timeout_ms, membership));
     return consumer->backend->closeAsync(options, c::Completion(queue, done, user));
   });
 }
 
 int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, int32_t* descriptor, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
-    return consumer->backend->readyDescriptor(*descriptor);
+    KLAMM_TRY_ASSIGN(*descriptor, consumer->backend->readyDescriptor());
+    return {};
   });
 }
 
 int32_t klamm_consumer_extend_revocation(klamm_consumer_t* consumer, klamm_revocation_t** revocation,
                                          klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (revocation == nullptr) return c::illegalArgument("the output pointer for the revocation is NULL");
     auto created = std::make_unique<klamm_revocation>();
-    if (Error failure = consumer->backend->extendRevocation(created->token)) return failure;
+    KLAMM_TRY_ASSIGN(created->token, consumer->backend->extendRevocation());
     *revocation = created->token ? created.release() : nullptr;
     return {};
   });

@@ -38,7 +38,7 @@ class CallbackScope {
   int& depth_;
 };
 
-[[nodiscard]] inline detail::ConsumerBackend::Timeout timeoutOf(std::int64_t milliseconds) {
+[[nodiscard]] inline detail::ConsumerBackend::ApiTimeout timeoutOf(std::int64_t milliseconds) {
   if (milliseconds == KLAMM_DEFAULT_TIMEOUT) return std::nullopt;
   return millis(milliseconds);
 }
@@ -47,23 +47,22 @@ class CallbackScope {
 template <class Consumer>
 [[nodiscard]] std::int32_t pollRecords(Consumer* consumer, std::int64_t timeout, klamm_records_t** records,
                                        klamm_error_t** error) {
-  return guarded(consumer, error, [&]() -> Error {
+  return guarded(consumer, error, [&]() -> Status {
     if (records == nullptr) return illegalArgument("the output pointer for the records is NULL");
     auto polled = std::make_unique<klamm_records>();
-    if (Error failure = consumer->backend->poll(millis(timeout), polled->result)) return failure;
+    KLAMM_TRY(consumer->backend->poll(millis(timeout), polled->result));
     *records = polled.release();
     return {};
   });
 }
 
-/// Calls `get(result)` and converts the result to a klamm_partitions_t.
-template <class Result, class Get>
+/// Converts the result of `get()` to a klamm_partitions_t.
+template <class Get>
 [[nodiscard]] std::int32_t outputList(klamm_consumer_t* consumer, klamm_partitions_t** out, klamm_error_t** error,
                                       Get&& get) noexcept {
-  return guarded(consumer, error, [&]() -> Error {
+  return guarded(consumer, error, [&]() -> Status {
     if (out == nullptr) return illegalArgument("the output pointer for the list is NULL");
-    Result result;
-    if (Error failure = get(result)) return failure;
+    KLAMM_TRY_ASSIGN(const auto result, get());
     *out = listOf(result).release();
     return {};
   });

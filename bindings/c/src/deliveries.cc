@@ -100,7 +100,7 @@ size_t klamm_deliveries_count(const klamm_deliveries_t* deliveries) {
 
 int32_t klamm_deliveries_read(klamm_deliveries_t* deliveries, klamm_delivery_t* rows, size_t capacity, size_t* count,
                               klamm_error_t** error) {
-  return c::guarded(deliveries, error, [&] {
+  return c::guarded(deliveries, error, [&] -> Status {
     const auto hasNext = [&] { return deliveries->read < deliveries->rows.size(); };
     const auto next = [&] {
       const std::size_t index = deliveries->read++;

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "base/result.h"
 #include "handle.h"
 
 /// Implements klamm_error_t. Threading: immutable.
@@ -38,16 +39,16 @@ namespace klamm::c {
 [[nodiscard]] std::int32_t reportOutOfMemory(klamm_error_t** out) noexcept;
 [[nodiscard]] std::int32_t reportUnexpected(klamm_error_t** out, const char* what) noexcept;
 
-/// Runs the body of a C function and converts its Error or exception to a code. The unwinding of a cancelled thread
+/// Runs the body of a C function and converts its error or exception to a code. The unwinding of a cancelled thread
 /// passes through.
 template <class Body>
 [[nodiscard]] std::int32_t guarded(klamm_error_t** out, Body&& body) {
   if (out != nullptr) *out = nullptr;
   try {
-    const Error error = body();
-    if (!error) [[likely]]
+    const Status status = body();
+    if (status) [[likely]]
       return KLAMM_OK;
-    return report(out, error);
+    return report(out, status.error());
   } catch (const KafkaException& e) {
     return report(out, e.error());
   } catch (const std::bad_alloc&) {
@@ -57,12 +58,14 @@ template <class Body>
   }
 }
 
-[[nodiscard]] inline Error illegalArgument(const char* what) { return {ErrorCode::IllegalArgument, what}; }
+[[nodiscard]] inline std::unexpected<Error> illegalArgument(const char* what) {
+  return fail(ErrorCode::IllegalArgument, what);
+}
 
 /// Like the overload above, but validates a handle first.
 template <class T, class Body>
 [[nodiscard]] std::int32_t guarded(T* handle, klamm_error_t** out, Body&& body) {
-  const std::int32_t code = guarded(out, [&]() -> Error {
+  const std::int32_t code = guarded(out, [&]() -> Status {
     if (!isA(handle))
       return illegalArgument(handle == nullptr ? "the handle is NULL" : "the handle has the wrong type or was freed");
     return body();

@@ -134,8 +134,7 @@ int32_t klamm_admin_remove_members_from_consumer_group(klamm_admin_t* admin, con
     c::require(group != nullptr, "the group is NULL");
     c::require(count != 0, "the list of members to remove is empty");
     call.reason = reason;
-    std::vector<std::string> ids;
-    throwIfError(c::namesOf(group_instance_ids, count, ids));
+    const std::vector<std::string> ids = valueOrThrow(c::namesOf(group_instance_ids, count));
     const auto finish = [ids, codes](const auto& removed) {
       Error first;
       for (std::size_t i = 0; i < ids.size(); ++i) {
@@ -143,7 +142,7 @@ int32_t klamm_admin_remove_members_from_consumer_group(klamm_admin_t* admin, con
         if (codes != nullptr) codes[i] = static_cast<std::int32_t>(outcome.code());
         if (!first) first = outcome;
       }
-      return first;
+      return toStatus(std::move(first));
     };
     return call.run<admin::Outcomes<std::string, admin::Nothing>>(finish, &admin::removeMembersFromConsumerGroup, group,
                                                                   ids);
@@ -156,7 +155,7 @@ int32_t klamm_admin_remove_all_members_from_consumer_group(klamm_admin_t* admin,
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
     call.reason = reason;
-    return call.run<admin::Outcome<admin::Nothing>>([](const auto& removed) { return removed.error; },
+    return call.run<admin::Outcome<admin::Nothing>>([](const auto& removed) { return toStatus(removed.error); },
                                                     &admin::removeAllMembersFromConsumerGroup, group);
   });
 }

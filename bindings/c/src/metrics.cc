@@ -23,7 +23,7 @@ struct klamm_metrics : c::Handle<c::HandleKind::Metrics> {
 
 namespace {
 
-[[nodiscard]] Error outputMetrics(Metrics values, klamm_metrics_t** out) {
+[[nodiscard]] Status outputMetrics(Metrics values, klamm_metrics_t** out) {
   if (out == nullptr) return c::illegalArgument("the output pointer for the metrics is NULL");
   auto list = std::make_unique<klamm_metrics>();
   list->values = std::move(values);
@@ -43,16 +43,15 @@ namespace {
 
 template <class Consumer>
 [[nodiscard]] int32_t consumerMetrics(Consumer* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    Metrics values;
-    if (Error failure = consumer->backend->metrics(values)) return failure;
+  return c::guarded(consumer, error, [&]() -> Status {
+    KLAMM_TRY_ASSIGN(Metrics values, consumer->backend->metrics());
     return outputMetrics(std::move(values), metrics);
   });
 }
 
-[[nodiscard]] Error readMetric(const klamm_metric_t* given, Metric& metric) {
+[[nodiscard]] Status readMetric(const klamm_metric_t* given, Metric& metric) {
   klamm_metric_t row = {};
-  if (Error failure = c::readSized(given, row)) return failure;
+  KLAMM_TRY(c::readSized(given, row));
   if (row.group == nullptr || row.name == nullptr || (row.tags == nullptr && row.tag_count > 0))
     return c::illegalArgument("a metric's group, name or tags is NULL");
   metric = {.group = row.group, .name = row.name, .tags = {}, .value = row.value};
@@ -99,12 +98,12 @@ void klamm_metrics_free(klamm_metrics_t* metrics) {
 
 int32_t klamm_metrics_to_prometheus(const klamm_metric_t* const* rows, size_t count, char* text, size_t capacity,
                                     size_t* length, klamm_error_t** error) {
-  return c::guarded(error, [&]() -> Error {
+  return c::guarded(error, [&]() -> Status {
     if ((rows == nullptr && count > 0) || (text == nullptr && capacity > 0) || length == nullptr)
       return c::illegalArgument("rows, text or length is NULL");
     Metrics metrics(count);
     for (size_t i = 0; i < count; ++i) {
-      if (Error failure = readMetric(rows[i], metrics[i])) return failure;
+      KLAMM_TRY(readMetric(rows[i], metrics[i]));
     }
     const std::string page = toPrometheus(metrics);
     *length = page.size();

@@ -12,13 +12,14 @@
 
 namespace klamm::c {
 
-[[nodiscard]] inline Error namesOf(const char* const* given, std::size_t count, std::vector<std::string>& names) {
+[[nodiscard]] inline Result<std::vector<std::string>> namesOf(const char* const* given, std::size_t count) {
   if (given == nullptr && count != 0) return illegalArgument("the names are NULL");
+  std::vector<std::string> names;
   for (std::size_t i = 0; i < count; ++i) {
     if (given[i] == nullptr) return illegalArgument("a name is NULL");
     names.emplace_back(given[i]);
   }
-  return {};
+  return names;
 }
 
 /// Owns the C strings of a result. Threading: one thread at a time.

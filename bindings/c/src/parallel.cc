@@ -37,19 +37,18 @@ void setUnlessDefault(Millis& time, std::int64_t given) noexcept {
   if (given != 0) time = Millis(given == KLAMM_NO_WAIT ? 0 : given);
 }
 
-[[nodiscard]] Error readParallelOptions(const klamm_parallel_options_t* sized, ParallelSettings& options) {
+[[nodiscard]] Status readParallelOptions(const klamm_parallel_options_t* sized, ParallelSettings& options) {
   static_assert(KLAMM_ORDERING_PARTITION == static_cast<int>(Ordering::Partition) &&
                 KLAMM_ORDERING_NONE == static_cast<int>(Ordering::None));
   if (sized == nullptr) return {};
   klamm_parallel_options_t given = {};
-  if (Error failure = c::readSized(sized, given)) return failure;
+  KLAMM_TRY(c::readSized(sized, given));
   if (given.ordering < KLAMM_ORDERING_KEY || given.ordering > KLAMM_ORDERING_NONE)
     return c::illegalArgument("ordering must be KLAMM_ORDERING_KEY, _PARTITION or _NONE");
   if ((given.retry_topics_ms == nullptr && given.retry_topic_count > 0) ||
       (given.topic_delays_ms == nullptr && given.delayed_topic_count > 0))
     return c::illegalArgument("retry_topics_ms or topic_delays_ms is NULL");
-  std::vector<std::string> delayed;
-  if (Error failure = c::namesOf(given.delayed_topics, given.delayed_topic_count, delayed)) return failure;
+  KLAMM_TRY_ASSIGN(std::vector<std::string> delayed, c::namesOf(given.delayed_topics, given.delayed_topic_count));
   for (std::size_t i = 0; i < delayed.size(); ++i) options.topicDelays[delayed[i]] = Millis(given.topic_delays_ms[i]);
   for (std::size_t i = 0; i < given.retry_topic_count; ++i) options.retryTopics.emplace_back(given.retry_topics_ms[i]);
   options.ordering = static_cast<Ordering>(given.ordering);
@@ -113,14 +112,12 @@ detail::ParallelBackend& klamm_parallel_consumer::checkedBackend() const {
 
 int32_t klamm_parallel_consumer_new(const klamm_config_t* config, const klamm_parallel_options_t* options,
                                     klamm_parallel_consumer_t** consumer, klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
+  return c::guarded(config, error, [&]() -> Status {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     ParallelSettings settings;
-    Error failure = readParallelOptions(options, settings);
-    if (failure) return failure;
+    KLAMM_TRY(readParallelOptions(options, settings));
     auto created = std::make_unique<klamm_parallel_consumer>();
-    created->backend = detail::makeParallelBackend(config->config, std::move(settings), failure);
-    if (failure) return failure;
+    KLAMM_TRY_ASSIGN(created->backend, detail::makeParallelBackend(config->config, std::move(settings)));
     static_cast<void>(created->backend->readyDescriptor());  // it must exist before the run
     *consumer = created.release();
     return {};
@@ -136,20 +133,19 @@ void klamm_parallel_consumer_free(klamm_parallel_consumer_t* consumer) {
 
 int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const char* const* topics, size_t count,
                                       klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     consumer->checkedBackend();
-    std::vector<std::string> names;
-    if (Error failure = c::namesOf(topics, count, names)) return failure;
+    KLAMM_TRY_ASSIGN(std::vector<std::string> names, c::namesOf(topics, count));
     const c::Completion completion(queue, done, user);
     // The queue converts the exception, which need not be a KafkaException.
     const auto failure = std::make_shared<std::exception_ptr>();
     completion.finishWith([failure] {
       if (*failure) std::rethrow_exception(*failure);
-      return Error();
+      return Status();
     });
     const MutexLock lock(consumer->mutex);
     if (consumer->poller.joinable())
-      return {ErrorCode::IllegalState, "the parallel consumer was already started: create a new one"};
+      return fail(ErrorCode::IllegalState, "the parallel consumer was already started: create a new one");
     consumer->poller = startThread([consumer, names = std::move(names), completion, failure] {
       try {
         runToEnd(*consumer, names);
@@ -169,7 +165,7 @@ void klamm_parallel_consumer_stop(klamm_parallel_consumer_t* consumer, int64_t t
 
 int32_t klamm_parallel_consumer_failed_record(klamm_parallel_consumer_t* consumer, klamm_partitions_t** offsets,
                                               klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (offsets == nullptr) return c::illegalArgument("the output pointer for the offsets is NULL");
     consumer->checkedBackend();
     const MutexLock lock(consumer->mutex);
@@ -180,7 +176,7 @@ int32_t klamm_parallel_consumer_failed_record(klamm_parallel_consumer_t* consume
 
 int32_t klamm_parallel_consumer_ready_descriptor(klamm_parallel_consumer_t* consumer, int32_t* descriptor,
                                                  klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
     *descriptor = consumer->checkedBackend().readyDescriptor();
     return {};
@@ -189,7 +185,7 @@ int32_t klamm_parallel_consumer_ready_descriptor(klamm_parallel_consumer_t* cons
 
 int32_t klamm_parallel_consumer_take(klamm_parallel_consumer_t* consumer, klamm_attempt_t** attempt,
                                      klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (attempt == nullptr) return c::illegalArgument("the output pointer for the attempt is NULL");
     *attempt = newAttempt(consumer->checkedBackend().take());
     return {};
@@ -215,8 +211,8 @@ int32_t klamm_attempt_finish(klamm_attempt_t* attempt, int32_t verdict, const ch
   static_assert(KLAMM_VERDICT_FAILED == static_cast<int>(detail::Verdict::Failed) &&
                 KLAMM_VERDICT_REJECTED == static_cast<int>(detail::Verdict::Rejected) &&
                 KLAMM_VERDICT_POSTPONED == static_cast<int>(detail::Verdict::Postponed));
-  return c::guarded(attempt, error, [&]() -> Error {
-    if (!attempt->owningProcess.isCurrent()) return inheritedParallelConsumer();
+  return c::guarded(attempt, error, [&]() -> Status {
+    if (!attempt->owningProcess.isCurrent()) return fail(inheritedParallelConsumer());
     if (verdict < KLAMM_VERDICT_SUCCEEDED || verdict > KLAMM_VERDICT_POSTPONED)
       return c::illegalArgument("unknown verdict");
     const bool endsRun =

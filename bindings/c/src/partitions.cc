@@ -106,9 +106,9 @@ int32_t klamm_partitions_add(klamm_partitions_t* partitions, const char* topic, 
 
 int32_t klamm_partitions_add_entry(klamm_partitions_t* partitions, const klamm_partition_t* entry,
                                    klamm_error_t** error) {
-  return c::guarded(partitions, error, [&]() -> Error {
+  return c::guarded(partitions, error, [&]() -> Status {
     klamm_partition_t row;
-    if (Error failure = c::readSized(entry, row)) return failure;
+    KLAMM_TRY(c::readSized(entry, row));
     if (row.topic == nullptr) return c::illegalArgument("the topic is NULL");
     if (row.partition < 0) return c::illegalArgument("the partition is negative");
     if (row.reserved != 0) return c::illegalArgument("reserved is not 0");
@@ -131,7 +131,7 @@ size_t klamm_partitions_metadata_size(const klamm_partitions_t* partitions, size
 
 int32_t klamm_partitions_set_metadata(klamm_partitions_t* partitions, size_t index, const char* metadata, size_t size,
                                       klamm_error_t** error) {
-  return c::guarded(partitions, error, [&]() -> Error {
+  return c::guarded(partitions, error, [&]() -> Status {
     if (index >= partitions->rows.size()) return c::illegalArgument("the index is out of range");
     if (metadata == nullptr && size > 0) return c::illegalArgument("the metadata is NULL, but its size is not 0");
     if (size > INT32_MAX) return c::illegalArgument("the metadata is too large");

@@ -48,7 +48,7 @@ constexpr std::size_t kLargestSize = INT32_MAX;
   return BytesView(static_cast<const std::byte*>(data), size);
 }
 
-[[nodiscard]] Error checkedHeaders(const klamm_producer_record_t& record, std::vector<Header>& headers) {
+[[nodiscard]] Status checkedHeaders(const klamm_producer_record_t& record, std::vector<Header>& headers) {
   if (record.headers == nullptr) return c::illegalArgument("headers is NULL and header_count is not 0");
   if (record.header_count > kLargestSize) return c::illegalArgument("header_count is larger than INT32_MAX");
   headers.clear();
@@ -64,7 +64,7 @@ constexpr std::size_t kLargestSize = INT32_MAX;
   return {};
 }
 
-[[nodiscard]] Error checkSizes(const klamm_producer_record_t& record) {
+[[nodiscard]] Status checkSizes(const klamm_producer_record_t& record) {
   if (record.topic == nullptr) return c::illegalArgument("the topic is NULL");
   if (record.key == nullptr && record.key_size != 0) return c::illegalArgument("key is NULL and key_size is not 0");
   if (record.value == nullptr && record.value_size != 0)
@@ -79,16 +79,14 @@ template <detail::SendMode mode>
 int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* records, size_t count, size_t* sent,
                 klamm_error_t** error) {
   std::size_t accepted = 0;
-  const std::int32_t code = c::guarded(producer, error, [&]() -> Error {
+  const std::int32_t code = c::guarded(producer, error, [&]() -> Status {
     if (count == 0) return {};
     if (records == nullptr) return c::illegalArgument("the records are NULL");
-    const std::size_t size = c::sizeOf(records);
-    const auto* bytes = reinterpret_cast<const unsigned char*>(records);
+    KLAMM_TRY(c::checkSized(records));
     // A record may block or run a callback, and the later ones must not join the next transaction meanwhile.
     const auto transaction = count > 1 ? std::optional(producer->backend->transactionNumber()) : std::nullopt;
     for (; accepted < count; ++accepted) {
-      const auto* record = reinterpret_cast<const klamm_producer_record_t*>(bytes + accepted * size);
-      if (Error failure = producer->send<mode>(record, size, transaction)) return failure;
+      KLAMM_TRY(producer->send<mode>(records[accepted], transaction));
     }
     return {};
   });
@@ -96,10 +94,10 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
   return code;
 }
 
-[[nodiscard]] Error checkDeliveryQueue(const klamm_producer_t* producer) {
-  if (!producer->queue) return {ErrorCode::IllegalState, "the producer was created without delivery_queue_limit"};
+[[nodiscard]] Status checkDeliveryQueue(const klamm_producer_t* producer) {
+  if (!producer->queue) return fail(ErrorCode::IllegalState, "the producer was created without delivery_queue_limit");
   if (!producer->owningProcess.isCurrent())
-    return Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal();
+    return fail(Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal());
   return {};
 }
 
@@ -139,15 +137,8 @@ SendCallback klamm_producer::callbackFor(void* recordUser) {
 }
 
 template <detail::SendMode mode>
-Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t size,
-                           std::optional<unsigned> transaction) {
-  klamm_producer_record_t converted;
-  if (size != sizeof converted) [[unlikely]] {  // copy the struct only if it comes from another library version
-    if (Error error = c::readSized(given, size, converted)) return error;
-    given = &converted;
-  }
-  const klamm_producer_record_t& record = *given;
-  if (Error error = checkSizes(record)) return error;
+Status klamm_producer::send(const klamm_producer_record_t& record, std::optional<unsigned> transaction) {
+  KLAMM_TRY(checkSizes(record));
   detail::BytesRecord bytes{.topic = record.topic, .transaction = transaction};
   if (record.has_partition != 0) bytes.partition = record.partition;
   if (record.has_timestamp != 0) bytes.timestamp = record.timestamp;
@@ -155,29 +146,29 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
   bytes.value = bytesOf(record.value, record.value_size);
   std::vector<Header> headers;
   if (record.header_count != 0) {
-    if (Error error = checkedHeaders(record, headers)) return error;
+    KLAMM_TRY(checkedHeaders(record, headers));
     bytes.headers = headers;
   }
   if (!queue || !owningProcess.isCurrent())
     return detail::sendAs(mode, *backend, bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->reserveSlot()) {
-    if (queue->isClosed()) return {ErrorCode::Closed, "cannot send after close()"};
-    return {ErrorCode::BufferExhausted,
-            "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries"};
+    if (queue->isClosed()) return fail(ErrorCode::Closed, "cannot send after close()");
+    return fail(ErrorCode::BufferExhausted,
+                "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries");
   }
   SlotReservation reservation{.queue = *queue, .callback = callbackFor(record.user)};
-  Error error = detail::sendAs(mode, *backend, bytes, std::move(reservation.callback));
-  reservation.accepted = !error;
-  return error;
+  Status queued = detail::sendAs(mode, *backend, bytes, std::move(reservation.callback));
+  reservation.accepted = queued.has_value();
+  return queued;
 }
 
 int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_options_t* options,
                            klamm_producer_t** producer, klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
+  return c::guarded(config, error, [&]() -> Status {
     if (producer == nullptr) return c::illegalArgument("the output pointer for the producer is NULL");
     klamm_producer_options_t settings{};
     if (options != nullptr) {
-      if (Error failure = c::readSized(options, settings)) return failure;
+      KLAMM_TRY(c::readSized(options, settings));
     }
     if (settings.on_delivery != nullptr && settings.delivery_queue_limit != 0) {
       return c::illegalArgument("on_delivery and delivery_queue_limit cannot both be set");
@@ -187,7 +178,7 @@ int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_op
     created->user = settings.user;
     if (settings.delivery_queue_limit != 0)
       created->queue = std::make_unique<c::DeliveryQueue>(settings.delivery_queue_limit);
-    if (Error failure = detail::makeProducerBackend(config->config, nullptr, created->backend)) return failure;
+    KLAMM_TRY_ASSIGN(created->backend, detail::makeProducerBackend(config->config, nullptr));
     *producer = created.release();
     return {};
   });
@@ -216,10 +207,9 @@ int32_t klamm_producer_flush_for(klamm_producer_t* producer, int64_t timeout_ms,
 
 int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
                                        klamm_error_t** error) {
-  return c::guarded(producer, error, [&]() -> Error {
+  return c::guarded(producer, error, [&]() -> Status {
     if (topic == nullptr || count == nullptr) return c::illegalArgument("topic or count is NULL");
-    std::vector<PartitionInfo> partitions;
-    if (Error failure = producer->backend->partitionsFor(topic, partitions)) return failure;
+    KLAMM_TRY_ASSIGN(std::vector<PartitionInfo> partitions, producer->backend->partitionsFor(topic));
     *count = static_cast<int32_t>(partitions.size());
     return {};
   });
@@ -228,30 +218,29 @@ int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* t
 int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeout_ms, klamm_deliveries_t** deliveries,
                                        klamm_error_t** error) {
   detail::cancellationPoint();
-  return c::guarded(producer, error, [&]() -> Error {
+  return c::guarded(producer, error, [&]() -> Status {
     if (deliveries == nullptr) return c::illegalArgument("the output pointer for the deliveries is NULL");
     if (timeout_ms < 0) return c::illegalArgument("the timeout is negative");
-    if (Error failure = checkDeliveryQueue(producer)) return failure;
+    KLAMM_TRY(checkDeliveryQueue(producer));
     auto taken = producer->queue->take(systemClock().now() + c::millis(timeout_ms));
-    if (!taken) return {ErrorCode::Closed, "the producer is closed and all deliveries have been collected"};
+    if (!taken) return fail(ErrorCode::Closed, "the producer is closed and all deliveries have been collected");
     *deliveries = taken.release();
     return {};
   });
 }
 
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
-  return c::guarded(producer, error, [&] {
-    Error failure = producer->backend->close(timeoutOrForever(timeout_ms));
-    if (!failure && producer->queue && producer->owningProcess.isCurrent())
-      producer->queue->close();  // after the last delivery
-    return failure;
+  return c::guarded(producer, error, [&] -> Status {
+    KLAMM_TRY(producer->backend->close(timeoutOrForever(timeout_ms)));
+    if (producer->queue && producer->owningProcess.isCurrent()) producer->queue->close();  // after the last delivery
+    return {};
   });
 }
 
 int32_t klamm_producer_ready_descriptor(klamm_producer_t* producer, int32_t* descriptor, klamm_error_t** error) {
-  return c::guarded(producer, error, [&]() -> Error {
+  return c::guarded(producer, error, [&]() -> Status {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
-    if (Error failure = checkDeliveryQueue(producer)) return failure;
+    KLAMM_TRY(checkDeliveryQueue(producer));
     *descriptor = producer->queue->readyDescriptor();
     return {};
   });
@@ -269,28 +258,29 @@ int32_t klamm_producer_send_or_queue(klamm_producer_t* producer, const klamm_pro
 
 int32_t klamm_producer_try_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
                                            klamm_error_t** error) {
-  return c::guarded(producer, error, [&]() -> Error {
+  return c::guarded(producer, error, [&]() -> Status {
     if (topic == nullptr || count == nullptr) return c::illegalArgument("topic or count is NULL");
-    return producer->backend->tryPartitionCount(topic, *count);
+    KLAMM_TRY_ASSIGN(*count, producer->backend->tryPartitionCount(topic));
+    return {};
   });
 }
 
 int32_t klamm_producer_when_writable(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done, void* user,
                                      klamm_error_t** error) {
   return c::guarded(producer, error,
-                    [&]() -> Error { return producer->backend->whenWritable(c::Completion(queue, done, user)); });
+                    [&]() -> Status { return producer->backend->whenWritable(c::Completion(queue, done, user)); });
 }
 
 int32_t klamm_producer_flush_async(klamm_producer_t* producer, int64_t timeout_ms, klamm_queue_t* queue,
                                    klamm_done_fn done, void* user, klamm_error_t** error) {
-  return c::guarded(producer, error, [&]() -> Error {
+  return c::guarded(producer, error, [&]() -> Status {
     return producer->backend->flushAsync(timeoutOrForever(timeout_ms), c::Completion(queue, done, user));
   });
 }
 
 int32_t klamm_producer_close_async(klamm_producer_t* producer, int64_t timeout_ms, klamm_queue_t* queue,
                                    klamm_done_fn done, void* user, klamm_error_t** error) {
-  return c::guarded(producer, error, [&]() -> Error {
+  return c::guarded(producer, error, [&]() -> Status {
     const auto closed = [deliveries = producer->queue.get(),
                          completion = c::Completion(queue, done, user)](const Error& result) {
       if (deliveries != nullptr) deliveries->close();

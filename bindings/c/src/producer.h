@@ -24,8 +24,7 @@ struct klamm_producer : klamm::c::Handle<klamm::c::HandleKind::Producer> {
 
   void deliver(const klamm::RecordMetadata& sent, const klamm::Error& error, void* recordUser) noexcept;
   template <klamm::detail::SendMode mode>
-  [[nodiscard]] klamm::Error send(const klamm_producer_record_t* record, std::size_t size,
-                                  std::optional<unsigned> transaction);
+  [[nodiscard]] klamm::Status send(const klamm_producer_record_t& record, std::optional<unsigned> transaction);
 
  private:
   [[nodiscard]] klamm::SendCallback callbackFor(void* recordUser);

@@ -26,8 +26,8 @@ struct klamm_queue : c::Handle<c::HandleKind::Queue> {
 
 c::Completion::Completion(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify classify)
     : classify_(classify) {
-  if (!isA(queue)) throwError(illegalArgument("the queue is not a valid handle"));
-  if (done == nullptr) throwError(illegalArgument("the callback is NULL"));
+  if (!isA(queue)) throwError({ErrorCode::IllegalArgument, "the queue is not a valid handle"});
+  if (done == nullptr) throwError({ErrorCode::IllegalArgument, "the callback is NULL"});
   queue_ = queue->shared;
   result_ = std::make_shared<std::list<Result>>();
   result_->push_back({.done = done, .user = user});
@@ -49,7 +49,7 @@ void c::Completion::operator()(const Error& error) const noexcept {
 }
 
 int32_t klamm_queue_new(klamm_queue_t** queue, klamm_error_t** error) {
-  return c::guarded(error, [&]() -> Error {
+  return c::guarded(error, [&]() -> Status {
     if (queue == nullptr) return c::illegalArgument("the output pointer for the queue is NULL");
     *queue = new klamm_queue;
     return {};
@@ -63,7 +63,7 @@ void klamm_queue_free(klamm_queue_t* queue) {
 }
 
 int32_t klamm_queue_ready_descriptor(klamm_queue_t* queue, int32_t* descriptor, klamm_error_t** error) {
-  return c::guarded(queue, error, [&]() -> Error {
+  return c::guarded(queue, error, [&]() -> Status {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
     *descriptor = queue->shared->ready.descriptor();
     return {};

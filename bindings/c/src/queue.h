@@ -33,7 +33,7 @@ class Completion {
   }
 
   /// Makes klamm_queue_run() call `finish` just before the callback, which receives its error.
-  void finishWith(std::function<Error()> finish) const { result_->front().finish = std::move(finish); }
+  void finishWith(std::function<Status()> finish) const { result_->front().finish = std::move(finish); }
 
   struct Result {
     klamm_done_fn done = nullptr;
@@ -41,7 +41,7 @@ class Completion {
     std::unique_ptr<klamm_partitions> offsets = {};
     klamm_error described = {};
     const klamm_error* error = nullptr;
-    std::function<Error()> finish = {};
+    std::function<Status()> finish = {};
   };
   struct Queue;
 

@@ -76,16 +76,16 @@ size_t klamm_records_count(const klamm_records_t* records) {
 
 int32_t klamm_records_read(klamm_records_t* records, klamm_consumer_record_t* rows, size_t capacity, size_t* count,
                            klamm_error_t** error) {
-  return c::guarded(records, error, [&] {
+  return c::guarded(records, error, [&] -> Status {
     if (!records->otherReader && records->pollingThread != std::this_thread::get_id())
       records->otherReader = decltype(records->otherReader)(records->result.get());
     // Asking for more finishes the rows of the last call.
     records->raise(&detail::LoopProgress::passed);
     records->firstInHand = records->partition;
-    Error failure =
+    Status filled =
         c::fillRows(rows, capacity, count, [&] { return records->findRun(); }, [&] { return records->next(); });
     records->raise(&detail::LoopProgress::reached);
-    return failure;
+    return filled;
   });
 }
 
@@ -95,7 +95,7 @@ void klamm_records_rewind(klamm_records_t* records) {
 
 int32_t klamm_records_next_offsets(const klamm_records_t* records, klamm_partitions_t** offsets,
                                    klamm_error_t** error) {
-  return c::guarded(records, error, [&]() -> Error {
+  return c::guarded(records, error, [&]() -> Status {
     if (offsets == nullptr) return c::illegalArgument("the output pointer for the offsets is NULL");
     auto list = std::make_unique<klamm_partitions>();
     for (const detail::PartitionRun& of : records->partitions()) c::add(*list, *of.partition, of.next);
@@ -109,8 +109,7 @@ void klamm_records_free(klamm_records_t* records) {
 }
 
 size_t klamm_record_headers(const klamm_consumer_record_t* record, klamm_header_t* headers, size_t capacity) {
-  if (record == nullptr || headers == nullptr || !c::isSize<klamm_consumer_record_t>(record->struct_size) ||
-      record->headers == nullptr)
+  if (record == nullptr || headers == nullptr || record->struct_size != sizeof *record || record->headers == nullptr)
     return 0;
   const HeadersView view(std::min(capacity, record->header_count),
                          {static_cast<const std::byte*>(record->headers), record->headers_size});

@@ -20,7 +20,7 @@ using namespace klamm;
 namespace {
 
 /// Sets *out, unless `out` is null. Returns the first partition's error.
-[[nodiscard]] Error outputAcknowledgements(const AcknowledgementResults& outcomes, klamm_results_t** out) {
+[[nodiscard]] Status outputAcknowledgements(const AcknowledgementResults& outcomes, klamm_results_t** out) {
   auto list = std::make_unique<klamm_results>();
   Error first;
   for (const auto& [partition, error] : outcomes) {
@@ -28,7 +28,7 @@ namespace {
     if (!first) first = error;
   }
   if (out != nullptr) *out = list.release();
-  return first;
+  return toStatus(std::move(first));
 }
 
 [[nodiscard]] Millis closeTimeoutOf(int64_t timeout_ms) {
@@ -39,13 +39,12 @@ namespace {
 
 int32_t klamm_share_consumer_new(const klamm_config_t* config, klamm_share_consumer_t** consumer,
                                  klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
+  return c::guarded(config, error, [&]() -> Status {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     auto created = std::make_unique<klamm_share_consumer>();
-    Error failure;
-    created->backend = detail::makeShareConsumerBackend(config->config, failure);
-    if (!failure) *consumer = created.release();
-    return failure;
+    KLAMM_TRY_ASSIGN(created->backend, detail::makeShareConsumerBackend(config->config));
+    *consumer = created.release();
+    return {};
   });
 }
 
@@ -55,9 +54,8 @@ void klamm_share_consumer_free(klamm_share_consumer_t* consumer) {
 
 int32_t klamm_share_consumer_subscribe(klamm_share_consumer_t* consumer, const char* const* topics, size_t count,
                                        klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    std::vector<std::string> names;
-    if (Error failure = c::namesOf(topics, count, names)) return failure;
+  return c::guarded(consumer, error, [&]() -> Status {
+    KLAMM_TRY_ASSIGN(std::vector<std::string> names, c::namesOf(topics, count));
     return consumer->backend->subscribe(std::move(names));
   });
 }
@@ -79,7 +77,7 @@ int32_t klamm_share_consumer_poll(klamm_share_consumer_t* consumer, int64_t time
 
 int32_t klamm_share_consumer_acknowledge(klamm_share_consumer_t* consumer, const char* topic, int32_t partition,
                                          int64_t offset, int32_t type, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     if (topic == nullptr) return c::illegalArgument("the topic is NULL");
     if (type < KLAMM_ACKNOWLEDGE_ACCEPT || type > KLAMM_ACKNOWLEDGE_RENEW)
       return c::illegalArgument("the type of the acknowledgement is unknown");
@@ -89,10 +87,9 @@ int32_t klamm_share_consumer_acknowledge(klamm_share_consumer_t* consumer, const
 
 int32_t klamm_share_consumer_acquisition_lock_timeout_ms(klamm_share_consumer_t* consumer, int64_t* timeout_ms,
                                                          klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (timeout_ms == nullptr) return c::illegalArgument("the output pointer for the timeout is NULL");
-    std::optional<Millis> timeout;
-    if (Error failure = consumer->backend->acquisitionLockTimeoutMs(timeout)) return failure;
+    KLAMM_TRY_ASSIGN(std::optional<Millis> timeout, consumer->backend->acquisitionLockTimeoutMs());
     *timeout_ms = timeout.value_or(Millis(-1)).count();
     return {};
   });
@@ -101,9 +98,8 @@ int32_t klamm_share_consumer_acquisition_lock_timeout_ms(klamm_share_consumer_t*
 int32_t klamm_share_consumer_commit_sync(klamm_share_consumer_t* consumer, int64_t timeout_ms,
                                          klamm_results_t** results, klamm_error_t** error) {
   if (results != nullptr) *results = nullptr;
-  return c::guarded(consumer, error, [&]() -> Error {
-    AcknowledgementResults outcomes;
-    if (Error failure = consumer->backend->commitSync(c::timeoutOf(timeout_ms), outcomes)) return failure;
+  return c::guarded(consumer, error, [&]() -> Status {
+    KLAMM_TRY_ASSIGN(AcknowledgementResults outcomes, consumer->backend->commitSync(c::timeoutOf(timeout_ms)));
     return outputAcknowledgements(outcomes, results);
   });
 }
@@ -115,7 +111,7 @@ int32_t klamm_share_consumer_commit_async(klamm_share_consumer_t* consumer, klam
 int32_t klamm_share_consumer_set_acknowledgement_commit_callback(klamm_share_consumer_t* consumer,
                                                                  klamm_commit_fn callback, void* user,
                                                                  klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     if (callback == nullptr) return consumer->backend->setAcknowledgementCommitCallback({});
     return consumer->backend->setAcknowledgementCommitCallback(
         [consumer, callback, user](const AcknowledgedOffsets& acknowledged, const Error& outcome) {
@@ -139,9 +135,10 @@ int32_t klamm_share_consumer_close(klamm_share_consumer_t* consumer, int64_t tim
 
 int32_t klamm_share_consumer_ready_descriptor(klamm_share_consumer_t* consumer, int32_t* descriptor,
                                               klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
-    return consumer->backend->readyDescriptor(*descriptor);
+    KLAMM_TRY_ASSIGN(*descriptor, consumer->backend->readyDescriptor());
+    return {};
   });
 }
 
@@ -149,7 +146,7 @@ int32_t klamm_share_consumer_commit_with_retries(klamm_share_consumer_t* consume
                                                  klamm_results_t** results, klamm_queue_t* queue, klamm_done_fn done,
                                                  void* user, klamm_error_t** error) {
   if (results != nullptr) *results = nullptr;
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     const c::Completion completion(queue, done, user);
     const auto kept = std::make_shared<std::optional<AcknowledgementResults>>();
     completion.finishWith([kept, results] {
@@ -169,7 +166,7 @@ int32_t klamm_share_consumer_commit_with_retries(klamm_share_consumer_t* consume
 
 int32_t klamm_share_consumer_close_async(klamm_share_consumer_t* consumer, int64_t timeout_ms, klamm_queue_t* queue,
                                          klamm_done_fn done, void* user, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
+  return c::guarded(consumer, error, [&] -> Status {
     return consumer->backend->closeAsync(closeTimeoutOf(timeout_ms), c::Completion(queue, done, user));
   });
 }

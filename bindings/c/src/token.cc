@@ -21,7 +21,7 @@ using namespace klamm;
 
 int32_t klamm_config_set_oauth_bearer_token_callback(klamm_config_t* config, klamm_oauth_bearer_token_fn callback,
                                                      void* user, klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
+  return c::guarded(config, error, [&]() -> Status {
     const auto call = [callback, user] {
       klamm_oauth_bearer_token result;
       callback(&result, user);
@@ -35,7 +35,7 @@ int32_t klamm_config_set_oauth_bearer_token_callback(klamm_config_t* config, kla
 
 int32_t klamm_oauth_bearer_token_set(klamm_oauth_bearer_token_t* token, const char* value, int64_t expires_at,
                                      klamm_error_t** error) {
-  return c::guarded(token, error, [&]() -> Error {
+  return c::guarded(token, error, [&]() -> Status {
     if (value == nullptr) return c::illegalArgument("value is NULL");
     if (expires_at <= 0) return c::illegalArgument("expires_at must be positive");
     constexpr Millis kLatest = std::chrono::duration_cast<Millis>(std::chrono::system_clock::duration::max());
@@ -48,7 +48,7 @@ int32_t klamm_oauth_bearer_token_set(klamm_oauth_bearer_token_t* token, const ch
 
 int32_t klamm_oauth_bearer_token_set_extension(klamm_oauth_bearer_token_t* token, const char* name, const char* value,
                                                klamm_error_t** error) {
-  return c::guarded(token, error, [&]() -> Error {
+  return c::guarded(token, error, [&]() -> Status {
     if (name == nullptr || value == nullptr) return c::illegalArgument("name or value is NULL");
     token->token.extensions.insert_or_assign(name, value);
     return {};
@@ -57,7 +57,7 @@ int32_t klamm_oauth_bearer_token_set_extension(klamm_oauth_bearer_token_t* token
 
 int32_t klamm_oauth_bearer_token_set_failure(klamm_oauth_bearer_token_t* token, const char* message,
                                              klamm_error_t** error) {
-  return c::guarded(token, error, [&]() -> Error {
+  return c::guarded(token, error, [&]() -> Status {
     if (message == nullptr) return c::illegalArgument("the message is NULL");
     token->failure = message;
     return {};

@@ -46,10 +46,9 @@ namespace klamm::c {
 template <class Consumer>
 [[nodiscard]] std::int32_t outputSubscription(Consumer* consumer, klamm_topics_t** topics,
                                               klamm_error_t** error) noexcept {
-  return guarded(consumer, error, [&]() -> Error {
+  return guarded(consumer, error, [&]() -> Status {
     if (topics == nullptr) return illegalArgument("the output pointer for the topics is NULL");
-    std::vector<std::string> names;
-    if (Error failure = consumer->backend->subscription(names)) return failure;
+    KLAMM_TRY_ASSIGN(std::vector<std::string> names, consumer->backend->subscription());
     auto list = std::make_unique<klamm_topics>();
     for (const std::string& name : names) list->add(name, {});
     *topics = list.release();

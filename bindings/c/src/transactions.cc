@@ -31,7 +31,7 @@ template <class Call>
   return code;
 }
 
-[[nodiscard]] Error checkGroupOffsets(const klamm_partitions_t* offsets, const klamm_group_metadata_t* group) {
+[[nodiscard]] Status checkGroupOffsets(const klamm_partitions_t* offsets, const klamm_group_metadata_t* group) {
   if (!c::isA(offsets)) return c::illegalArgument("offsets is not a valid list of partitions");
   if (!c::isA(group)) return c::illegalArgument("group is not valid group metadata");
   return {};
@@ -49,8 +49,8 @@ int32_t klamm_producer_begin_transaction(klamm_producer_t* producer, klamm_error
 
 int32_t klamm_producer_send_offsets_to_transaction(klamm_producer_t* producer, const klamm_partitions_t* offsets,
                                                    const klamm_group_metadata_t* group, klamm_error_t** error) {
-  return transact(producer, error, [&] {
-    if (Error failure = checkGroupOffsets(offsets, group)) return failure;
+  return transact(producer, error, [&] -> Status {
+    KLAMM_TRY(checkGroupOffsets(offsets, group));
     return producer->backend->sendOffsetsToTransaction(c::offsetsIn(*offsets), group->value);
   });
 }
@@ -65,10 +65,10 @@ int32_t klamm_producer_abort_transaction(klamm_producer_t* producer, klamm_error
 
 int32_t klamm_consumer_group_metadata(klamm_consumer_t* consumer, klamm_group_metadata_t** group,
                                       klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
+  return c::guarded(consumer, error, [&]() -> Status {
     if (group == nullptr) return c::illegalArgument("group is NULL");
     auto result = std::make_unique<klamm_group_metadata>();
-    if (Error failure = consumer->backend->groupMetadata(result->value)) return failure;
+    KLAMM_TRY_ASSIGN(result->value, consumer->backend->groupMetadata());
     *group = result.release();
     return {};
   });
@@ -80,21 +80,21 @@ void klamm_group_metadata_free(klamm_group_metadata_t* group) {
 
 int32_t klamm_producer_init_transactions_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                void* user, klamm_error_t** error) {
-  return transact(producer, error, [&]() -> Error {
+  return transact(producer, error, [&]() -> Status {
     return producer->backend->initTransactionsAsync(c::Completion(queue, done, user, classify));
   });
 }
 
 int32_t klamm_producer_commit_transaction_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                 void* user, klamm_error_t** error) {
-  return transact(producer, error, [&]() -> Error {
+  return transact(producer, error, [&]() -> Status {
     return producer->backend->commitTransactionAsync(c::Completion(queue, done, user, classify));
   });
 }
 
 int32_t klamm_producer_abort_transaction_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                void* user, klamm_error_t** error) {
-  return transact(producer, error, [&]() -> Error {
+  return transact(producer, error, [&]() -> Status {
     return producer->backend->abortTransactionAsync(c::Completion(queue, done, user, classify));
   });
 }
@@ -102,8 +102,8 @@ int32_t klamm_producer_abort_transaction_async(klamm_producer_t* producer, klamm
 int32_t klamm_producer_send_offsets_to_transaction_async(klamm_producer_t* producer, const klamm_partitions_t* offsets,
                                                          const klamm_group_metadata_t* group, klamm_queue_t* queue,
                                                          klamm_done_fn done, void* user, klamm_error_t** error) {
-  return transact(producer, error, [&]() -> Error {
-    if (Error failure = checkGroupOffsets(offsets, group)) return failure;
+  return transact(producer, error, [&]() -> Status {
+    KLAMM_TRY(checkGroupOffsets(offsets, group));
     return producer->backend->sendOffsetsToTransactionAsync(c::offsetsIn(*offsets), group->value,
                                                             c::Completion(queue, done, user, classify));
   });

@@ -16,7 +16,7 @@ import threading
 import traceback
 import warnings
 from collections.abc import Callable, Coroutine, Iterator
-from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
+from typing import Any, ClassVar, Concatenate, NoReturn, Self
 
 from . import _advice, _arguments, _library, _native, errors
 from . import _c as c
@@ -26,15 +26,12 @@ from ._library import Handle
 from ._reports import Reports
 from ._types import Config, Metric, OAuthBearerToken, TokenCallback
 
-T = TypeVar("T")
-P = ParamSpec("P")
-C = TypeVar("C", bound="Backend")
 EXIT_TIMEOUT = 10.0
 """Seconds to close a client after Ctrl-C, or one that the application left open, unless that is a producer."""
 _TURNS_TO_READ = 4  # of the loop, until a failure has reached a task that awaits it through wait_for() or the like
 _TOKEN_THREAD = "klamm-token"
 
-_open: set["Backend"] = set()
+_open: set[Backend] = set()
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_open))  # I/O threads use the mailboxes even while Python shuts down
 
 
@@ -97,11 +94,8 @@ class _TokenSource:
         call = self._call
         if call is None:
             call = concurrent.futures.Future()
+            threading.Thread(target=self._run, args=(call,), name=_TOKEN_THREAD, daemon=True).start()
             self._call = call
-            try:
-                threading.Thread(target=self._run, args=(call,), name=_TOKEN_THREAD, daemon=True).start()
-            except RuntimeError:  # Python 3.12 starts no thread at exit
-                self._run(call)
         while not concurrent.futures.wait([call], 0.2).done:
             if monotonic() > self.deadline:
                 raise TimeoutError("the callback has not returned yet")
@@ -203,7 +197,7 @@ class Backend(abc.ABC):
     def seconds_of(self, key: str, default: float) -> float:
         return int(self.config[key]) / 1000 if key in self.config else default
 
-    def spawn(self, operation: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
+    def spawn[T](self, operation: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = asyncio.Task(operation)  # the loop's task factory could start it before the caller is ready
         self._tasks.add(task)  # the loop holds it only weakly
         task.add_done_callback(self._tasks.discard)
@@ -355,7 +349,7 @@ _register_worker_exit()
 os.register_at_fork(after_in_child=_register_worker_exit)
 
 
-class Client(Generic[C]):
+class Client[C: Backend]:
     """The object that the application holds."""
 
     _backend: C
@@ -389,7 +383,7 @@ class Client(Generic[C]):
                 warnings.warn(f"unclosed {type(self).__name__}", ResourceWarning, source=self)
 
 
-class BlockingClient(Client[C]):
+class BlockingClient[C: Backend](Client[C]):
     def __enter__(self) -> Self:
         return self
 
@@ -397,7 +391,7 @@ class BlockingClient(Client[C]):
         run(self._backend.leave(error))
 
 
-class AsyncClient(Client[C]):
+class AsyncClient[C: Backend](Client[C]):
     async def __aenter__(self) -> Self:
         return self
 
@@ -405,7 +399,7 @@ class AsyncClient(Client[C]):
         await self._backend.leave(error)
 
 
-def plain(operation: Callable[Concatenate[C, P], T]) -> Callable[Concatenate[Client[C], P], T]:
+def plain[C: Backend, **P, T](operation: Callable[Concatenate[C, P], T]) -> Callable[Concatenate[Client[C], P], T]:
     """Makes a client's method from one of its backend that never waits."""
 
     def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
@@ -414,7 +408,9 @@ def plain(operation: Callable[Concatenate[C, P], T]) -> Callable[Concatenate[Cli
     return _named_like(operation, method)
 
 
-def blocking(operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client[C], P], T]:
+def blocking[C: Backend, **P, T](
+    operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate[Client[C], P], T]:
     """Makes a blocking client's method from a coroutine of its backend."""
 
     def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
@@ -423,7 +419,7 @@ def blocking(operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]) -> 
     return _named_like(operation, method)
 
 
-def awaiting(
+def awaiting[C: Backend, **P, T](
     operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Client[C], P], Coroutine[Any, Any, T]]:
     """Makes an asyncio client's method from a coroutine of its backend."""
@@ -434,7 +430,7 @@ def awaiting(
     return _named_like(operation, method)
 
 
-def _named_like(operation: Any, method: T) -> T:
+def _named_like[T](operation: Any, method: T) -> T:
     operation.__qualname__ = operation.__qualname__.replace("Backend.", ".")  # for the messages of TypeError
     functools.update_wrapper(method, operation)  # type: ignore[arg-type]
     return method

@@ -4,13 +4,13 @@ import contextlib
 import math
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, ClassVar, Generic
+from typing import Any, ClassVar
 
 from . import _admin_structs as structs
 from . import _arguments, _library, errors
 from . import _c as c
 from ._arguments import millis, seconds
-from ._client import EXIT_TIMEOUT, BlockingClient, C, Client, Backend, blocking, plain
+from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._clock import monotonic
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
@@ -19,7 +19,6 @@ from ._reader import CommitCallback, Positions, Reader, TransactionLink, first_o
 from ._serialization import AnyDeserializer, Decoder
 from ._types import (
     Config,
-    K,
     Listener,
     OffsetAndMetadata,
     OffsetAndTimestamp,
@@ -27,7 +26,6 @@ from ._types import (
     Partition,
     TokenCallback,
     TopicPartition,
-    V,
 )
 
 _LISTENER_IS_RUNNING = "offsets were not committed, because a rebalance listener is still running"
@@ -501,7 +499,7 @@ def _numbers_in(rows: Rows) -> dict[TopicPartition, int]:
     return {partition: at.offset for partition, at in _library.offsets_in(rows).items()}
 
 
-class Subscriber(Client[C], Generic[C, K, V]):
+class Subscriber[C: Backend, K, V](Client[C]):
     """The constructor of the consumers and the share consumers."""
 
     _backend_type: ClassVar[Callable[..., Any]]
@@ -532,7 +530,7 @@ class Subscriber(Client[C], Generic[C, K, V]):
             raise
 
 
-class ConsumerBase(Subscriber[ConsumerBackend, K, V]):
+class ConsumerBase[K, V](Subscriber[ConsumerBackend, K, V]):
     _backend_type = ConsumerBackend
 
     subscribe = plain(ConsumerBackend.subscribe)
@@ -551,7 +549,7 @@ class ConsumerBase(Subscriber[ConsumerBackend, K, V]):
     group_metadata = plain(ConsumerBackend.group_metadata)
 
 
-class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
+class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
     """Reads records, like Java's KafkaConsumer. One thread at a time may use it, except for wakeup() and metrics().
 
     Automatic commits cover only finished records. A record is finished when your loop asks for the next one, or when

@@ -140,7 +140,6 @@ class Driver:
     def __init__(self, blocks: bool) -> None:
         self.blocks = blocks
         self.loop: asyncio.AbstractEventLoop | None = None
-        self.thread = 0  # that of the loop
         self.reports = Reports()
         self.pipe = Pipe()
         self.mailbox = _native.Mailbox(self.reports, self.reports.pending_lines, *self.pipe.ends)
@@ -242,7 +241,7 @@ class Driver:
             self.detach()
             loop.add_reader(self._results, self.collect)
             loop.add_reader(self._mail, self.mailbox.dispatch, False)
-        self.loop, self.thread = loop, threading.get_ident()
+        self.loop = loop
         return loop
 
     def detach(self) -> None:

@@ -357,7 +357,7 @@ class TaskHandlers(Handlers):
         return result
 
     def _raise_swallowed_cancellation(self) -> None:
-        # The count alone would not do, because a failed TaskGroup leaves it raised before Python 3.13.
+        # The count alone would not do, because a library's timeout may cancel the task and never call uncancel().
         task = asyncio.current_task()
         if _cancellations(task) and (task in self._cancelled or self._is_run_cancelled()):
             raise asyncio.CancelledError

@@ -1,11 +1,8 @@
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Generic, TypeAlias, TypeVar, final
+from typing import Any, TypeAlias, final
 
-from ._types import Headers, K, KeyIn, TimestampType, V, ValueIn
-
-# KafkaError. This module cannot name it, because errors.py imports ConsumerRecord.
-_Error = TypeVar("_Error")
+from ._types import Headers, TimestampType
 
 # A klamm_partition_t: topic, partition, offset, metadata, leader epoch and timestamp.
 _Row: TypeAlias = tuple[str, int, int, str, int | None, int]
@@ -57,7 +54,7 @@ def try_send(
     """Dispatches the mailbox and sends. Returns False if the record has to wait, or after a close or fork."""
 
 @final
-class ConsumerRecord(Generic[K, V]):
+class ConsumerRecord[K = bytes, V = bytes]:
     """A consumed record, like Java's ConsumerRecord. It is immutable, and can be compared and pickled.
 
     The key and the value are bytes, unless the consumer has deserializers.
@@ -190,7 +187,7 @@ class Cursor:
         """Returns the result of klamm_records_next_offsets() for the last take()."""
     def detach(self) -> None:
         """Stops using the consumer."""
-    def iterate(
+    def iterate[K, V](
         self,
         decode: Callable[[], list[ConsumerRecord[K, V]]] | None,
         wait: Callable[[], list[ConsumerRecord[K, V]]] | None,
@@ -210,9 +207,10 @@ class Marks:
     @property
     def iterators(self) -> int:
         """The number of iterators that exist and have not ended."""
-    def iterate(self, records: list[ConsumerRecord[K, V]], /) -> Iterator[ConsumerRecord[K, V]]: ...
+    def iterate[K, V](self, records: list[ConsumerRecord[K, V]], /) -> Iterator[ConsumerRecord[K, V]]: ...
 
-class Sender(Generic[_Error, KeyIn, ValueIn]):
+# Error is KafkaError. This module cannot name it, because errors.py imports ConsumerRecord.
+class Sender[Error, KeyIn, ValueIn]:
     _mailbox: Mailbox | None  # with None, or if the record has to wait, send() calls _send()
     def send(
         self,
@@ -223,7 +221,7 @@ class Sender(Generic[_Error, KeyIn, ValueIn]):
         headers: Headers = None,
         partition: int | None = None,
         timestamp: int | None = None,
-        on_delivery: Callable[[RecordMetadata, _Error | None], object] | None = None,
+        on_delivery: Callable[[RecordMetadata, Error | None], object] | None = None,
     ) -> None:
         """Queues a record, like Java's send(). Waits up to max.block.ms for metadata, schemas and buffer space.
 

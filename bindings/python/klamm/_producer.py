@@ -28,7 +28,7 @@ import math
 import operator
 import sys
 from collections.abc import Awaitable, Callable
-from typing import Any, Generic, TypeAlias
+from typing import Any, TypeAlias
 
 from . import _arguments, _clock, _library, _native, errors
 from . import _c as c
@@ -40,7 +40,8 @@ from ._failures import Caller
 from ._native import RecordMetadata
 from ._reader import Positions, TransactionLink
 from ._serialization import AnySerializer, Encoder, WouldBlock
-from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback, TopicPartition, ValueIn
+from ._types import Config, Headers, Offsets, Partitioner, TokenCallback, TopicPartition
+from ._types import Data  # noqa: F401 (flake8 does not read the defaults of type parameters)
 
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox and the sender
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
@@ -673,7 +674,7 @@ def _choose(partitioner: Partitioner, topic: str, key: object, count: int) -> in
     return chosen
 
 
-class ProducerBase(Client[ProducerBackend], Generic[KeyIn, ValueIn]):
+class ProducerBase[KeyIn, ValueIn](Client[ProducerBackend]):
     _mailbox: _native.Mailbox | None
 
     def __init__(
@@ -706,7 +707,7 @@ class ProducerBase(Client[ProducerBackend], Generic[KeyIn, ValueIn]):
     transaction = plain(ProducerBackend.transaction)
 
 
-class Producer(
+class Producer[KeyIn = Data, ValueIn = Data](
     _native.Sender[errors.KafkaError, KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], BlockingClient[ProducerBackend]
 ):
     """Sends records, like Java's KafkaProducer. It is thread-safe.

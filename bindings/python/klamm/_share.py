@@ -17,7 +17,7 @@ from ._library import Handle
 from ._native import ConsumerRecord
 from ._serialization import Decoder
 from ._share_reader import AcknowledgementCallback, ShareReader
-from ._types import Config, K, TokenCallback, TopicPartition, V
+from ._types import Config, TokenCallback, TopicPartition
 
 _MODE = "share.acknowledgement.mode"
 
@@ -199,7 +199,7 @@ class ShareBackend(Backend):
         self.reader.drop_records()
 
 
-class ShareBase(Subscriber[ShareBackend, K, V]):
+class ShareBase[K, V](Subscriber[ShareBackend, K, V]):
     _backend_type = ShareBackend
 
     subscribe = plain(ShareBackend.subscribe)
@@ -211,7 +211,7 @@ class ShareBase(Subscriber[ShareBackend, K, V]):
     commit_async = plain(ShareBackend.commit_async)
 
 
-class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
+class ShareConsumer[K = bytes, V = bytes](ShareBase[K, V], BlockingClient[ShareBackend]):
     """Takes records from topics as from a work queue, like Java's KafkaShareConsumer.
 
     The broker locks each record for this member, by default for 30 seconds, and delivers it again unless it is

@@ -15,7 +15,7 @@ from ._driver import log, run
 from ._native import ConsumerRecord
 from ._producer import Producer, ProducerBackend, Transaction
 from ._reader import Positions, Records
-from ._types import K, TopicPartition, V
+from ._types import TopicPartition
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
 _POLL_TIMEOUT = 0.1  # seconds; resets are committed between polls
@@ -146,7 +146,7 @@ class TransformLoop:
                     raise
 
 
-def consume_transform_produce(
+def consume_transform_produce[K, V](
     consumer: Consumer[K, V],
     producer: Producer[Any, Any],
     transform: Callable[[ConsumerRecord[K, V]], object],

@@ -3,7 +3,7 @@
 import dataclasses
 import enum
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from . import _constants
 
@@ -68,16 +68,3 @@ Offsets: TypeAlias = Mapping[Any, int | OffsetAndMetadata]  # Mapping would reje
 Listener: TypeAlias = Callable[[list[TopicPartition]], object]
 Partitioner: TypeAlias = Callable[[str, bytes | None, int], int]
 TokenCallback: TypeAlias = Callable[[], OAuthBearerToken]
-
-# The keys and values that consumers return and producers take. Only type checkers need the defaults.
-if TYPE_CHECKING:
-    from typing_extensions import TypeVar
-
-    K = TypeVar("K", covariant=True, default=bytes)
-    V = TypeVar("V", covariant=True, default=bytes)
-    KeyIn = TypeVar("KeyIn", contravariant=True, default=Data)
-    ValueIn = TypeVar("ValueIn", contravariant=True, default=Data)
-else:
-    from typing import TypeVar
-
-    K, V, KeyIn, ValueIn = map(TypeVar, ("K", "V", "KeyIn", "ValueIn"))

@@ -4,9 +4,8 @@ A client may be created outside a loop. Use it only on the loop's thread, except
 """
 
 import asyncio
-from asyncio import current_task
+from asyncio import current_task, get_running_loop
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
-from threading import get_ident
 from typing import Any
 
 from . import _arguments, _consumer, _share
@@ -20,7 +19,8 @@ from ._producer import ProducerBase, ProducerBackend
 from ._reports import SendFuture
 from ._share import ShareBackend, ShareBase
 from ._transform import TransformLoop
-from ._types import Config, Headers, K, KeyIn, TokenCallback, V, ValueIn
+from ._types import Config, Headers, TokenCallback
+from ._types import Data  # noqa: F401 (flake8 does not read the defaults of type parameters)
 
 __all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "ShareConsumer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
@@ -63,7 +63,7 @@ class Admin(AsyncClient[AdminBackend]):
     delete_acls = awaiting(AdminBackend.delete_acls)
 
 
-class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
+class Producer[KeyIn = Data, ValueIn = Data](ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
     """Sends records, like Java's KafkaProducer. It has the arguments and errors of klamm.Producer.
 
     Many tasks may share it. Each topic's records keep the order in which their sends started.
@@ -94,10 +94,10 @@ class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
         """
         backend = self._backend
         driver = backend._driver
-        loop = driver.loop if driver and driver.thread == get_ident() else None
-        if loop is None or (task := current_task(loop)) is None:  # in Python 3.11, get_running_loop() is a system call
-            loop = self._use().driver.attach()
-            task = current_task(loop)
+        loop = get_running_loop()
+        if not driver or driver.loop is not loop:
+            self._use().driver.attach()
+        task = current_task(loop)
         future = SendFuture(loop=loop)
         must_queue = backend.waiting and _arguments.instance("topic", topic, str) in backend.waiting
         if must_queue or not try_send(self._mailbox, task, topic, value, key, headers, partition, timestamp, future):
@@ -146,7 +146,7 @@ class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
     abort_transaction = awaiting(ProducerBackend.abort_transaction)
 
 
-class Consumer(ConsumerBase[K, V], AsyncClient[ConsumerBackend]):
+class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], AsyncClient[ConsumerBackend]):
     """Reads records, like Java's KafkaConsumer. It has the arguments, errors and rule for commits of klamm.Consumer.
 
     One task at a time may poll or iterate, while others make other calls. A cancelled poll takes no records.
@@ -200,7 +200,7 @@ class _Records:
         raise StopAsyncIteration
 
 
-class ShareConsumer(ShareBase[K, V], AsyncClient[ShareBackend]):
+class ShareConsumer[K = bytes, V = bytes](ShareBase[K, V], AsyncClient[ShareBackend]):
     """Works like klamm.ShareConsumer, and has its arguments, errors and rule for accepting records.
 
     One task at a time may poll or iterate, while others acknowledge and commit. A cancelled poll takes no records.
@@ -232,7 +232,7 @@ class _ShareRecords(_share.IteratorBase):
         raise StopAsyncIteration
 
 
-async def consume_transform_produce(
+async def consume_transform_produce[K, V](
     consumer: Consumer[K, V],
     producer: Producer[Any, Any],
     transform: Callable[[ConsumerRecord[K, V]], object],

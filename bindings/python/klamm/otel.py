@@ -13,7 +13,7 @@ import contextlib
 import functools
 import inspect
 from collections.abc import Awaitable, Callable, Iterable, Iterator
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from opentelemetry import context, propagate, trace
 from opentelemetry.propagators.textmap import TextMapPropagator
@@ -22,7 +22,6 @@ from . import _native, aio
 from ._driver import log
 from ._native import ConsumerRecord
 from ._producer import Producer
-from ._types import K, V
 from .errors import KafkaError
 
 try:
@@ -34,7 +33,6 @@ except ImportError:  # only that package offers a way to suppress spans
 
 
 __all__ = ["Instrumentor", "instrument", "process", "traced", "uninstrument"]
-_T = TypeVar("_T")
 
 # OpenTelemetry's conventions for messaging are not stable yet. C++ has the same table, in otel_spans.h.
 _SYSTEM = "messaging.system"
@@ -111,9 +109,9 @@ def process(record: ConsumerRecord[Any, Any], *, group: str | None = None) -> It
         _end_process(span)
 
 
-def traced(
-    handler: Callable[[ConsumerRecord[K, V]], _T], *, group: str | None = None
-) -> Callable[[ConsumerRecord[K, V]], _T]:
+def traced[K, V, T](
+    handler: Callable[[ConsumerRecord[K, V]], T], *, group: str | None = None
+) -> Callable[[ConsumerRecord[K, V]], T]:
     """Wraps a function of a record in process(). If it returns an awaitable, the span covers that too.
 
     The wrapper passes on the function's result or exception. `group` names the consumer group.
@@ -142,7 +140,7 @@ def traced(
         return finish(result, span, active) if inspect.isawaitable(result) else result
 
     wrapper = run_async if inspect.iscoroutinefunction(handler) else run
-    return cast(Callable[[ConsumerRecord[K, V]], _T], functools.wraps(handler)(wrapper))
+    return cast(Callable[[ConsumerRecord[K, V]], T], functools.wraps(handler)(wrapper))
 
 
 class _ActiveSpan:

@@ -71,9 +71,9 @@ static PyObject* attempt_end(Attempt* self, PyObject* arguments) {
 }
 
 bool add_attempt(PyObject* module) {
-  static PyMemberDef members[] = {
-      {"number", T_INT, offsetof(Attempt, number), READONLY, "1 for a record's first attempt, 2 for its first retry."},
-      {0}};
+  static PyMemberDef members[] = {{"number", Py_T_INT, offsetof(Attempt, number), Py_READONLY,
+                                   "1 for a record's first attempt, 2 for its first retry."},
+                                  {0}};
   static PyGetSetDef properties[] = {
       {"is_abandoned", (getter)attempt_is_abandoned, NULL, "Whether the handler's result will be ignored.", NULL}, {0}};
   static PyMethodDef methods[] = {{"_may_start", METHOD(attempt_may_start), METH_NOARGS, NULL},

@@ -1,8 +1,5 @@
 #include "callbacks.h"
 
-#include <pthread.h>
-#include <unistd.h>
-
 #include "failure.h"
 #include "partitions.h"
 
@@ -26,7 +23,7 @@ static void call_target(PyObject* target, Event event) {
   PyObject* argument = argument_of(event);
   PyObject* result = argument != NULL ? PyObject_CallFunctionObjArgs(PyTuple_GetItem(target, 0), argument, NULL) : NULL;
   if (result == NULL) {
-    result = take_exception();
+    result = PyErr_GetRaisedException();
     if (PyList_Append(PyTuple_GetItem(target, 1), result) < 0) PyErr_WriteUnraisable(target);
   }
   Py_XDECREF(argument);
@@ -34,18 +31,11 @@ static void call_target(PyObject* target, Event event) {
   Py_DECREF(target);
 }
 
-/* At exit, Python before 3.14 ends other threads with pthread_exit(). Unwinding the library's frames would abort. */
-static void sleep_until_exit(void* Py_UNUSED(argument)) {
-  for (;;) pause();
-}
-
 static void enter_python(void* target, Event event) {
   if (event.token != NULL && !Py_IsInitialized()) return;
-  pthread_cleanup_push(sleep_until_exit, NULL);
   const PyGILState_STATE state = PyGILState_Ensure();
   call_target(target, event);
   PyGILState_Release(state);
-  pthread_cleanup_pop(0);
 }
 
 static void on_done(const klamm_partitions_t* offsets, const klamm_error_t* error, void* target) {

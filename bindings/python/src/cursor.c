@@ -176,10 +176,10 @@ static void iterator_free(Iterator* self) {
 }
 
 bool add_cursor(PyObject* module) {
-  static PyMemberDef members[] = {{"taken", T_OBJECT_EX, offsetof(Cursor, taken), 0, NULL},
-                                  {"unfinished", T_OBJECT_EX, offsetof(Cursor, unfinished), 0, NULL},
-                                  {"is_ready", T_BOOL, offsetof(Cursor, is_ready), 0, NULL},
-                                  {"is_interrupted", T_BOOL, offsetof(Cursor, is_interrupted), 0, NULL},
+  static PyMemberDef members[] = {{"taken", Py_T_OBJECT_EX, offsetof(Cursor, taken), 0, NULL},
+                                  {"unfinished", Py_T_OBJECT_EX, offsetof(Cursor, unfinished), 0, NULL},
+                                  {"is_ready", Py_T_BOOL, offsetof(Cursor, is_ready), 0, NULL},
+                                  {"is_interrupted", Py_T_BOOL, offsetof(Cursor, is_interrupted), 0, NULL},
                                   {0}};
   static PyMethodDef methods[] = {{"take", METHOD(cursor_take), METH_O, NULL},
                                   {"next_offsets", METHOD(cursor_next_offsets), METH_NOARGS, NULL},

@@ -238,8 +238,8 @@ static bool run_callback(Mailbox* self, const Receiver* callback, PyObject* meta
   if (result != NULL && result != Py_None)
     result = PyObject_CallMethod(self->owner, "check_callback_result", "(N)", result);
   if (discard(result)) return true;
-  return discard(
-      PyObject_CallMethod(self->owner, "on_callback_error", "ONO", callback->sender, take_exception(), error));
+  PyObject* raised = PyErr_GetRaisedException();
+  return discard(PyObject_CallMethod(self->owner, "on_callback_error", "ONO", callback->sender, raised, error));
 }
 
 static PyObject* metadata_of(Mailbox* self, const Message* report) {
@@ -569,8 +569,9 @@ bool add_mailbox(PyObject* module) {
                                   {"current_sender", METHOD(current_sender), METH_NOARGS, NULL},
                                   {"detach", METHOD(mailbox_detach), METH_NOARGS, NULL},
                                   {0}};
-  static PyMemberDef members[] = {{"rounds", T_ULONGLONG, offsetof(Mailbox, rounds), READONLY, NULL},
- {"transaction", T_ULONGLONG, offsetof(Mailbox, transaction), 0, NULL}, {0}};
+  static PyMemberDef members[] = {{"rounds", Py_T_ULONGLONG, offsetof(Mailbox, rounds), Py_READONLY, NULL},
+                                  {"transaction", Py_T_ULONGLONG, offsetof(Mailbox, transaction), 0, NULL},
+                                  {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
   static PyType_Spec mailbox = {

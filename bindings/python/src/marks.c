@@ -59,11 +59,11 @@ static void iterator_free(Iterator* self) {
 }
 
 bool add_marks(PyObject* module) {
-  static PyMemberDef members[] = {{"reached", T_PYSSIZET, offsetof(Marks, reached), READONLY, NULL},
-                                  {"passed", T_PYSSIZET, offsetof(Marks, passed), READONLY, NULL},
-                                  {"iterators", T_PYSSIZET, offsetof(Marks, iterators), READONLY, NULL},
-                                  {"indexed", T_PYSSIZET, offsetof(Marks, indexed), 0, NULL},
- {"generation", T_PYSSIZET, offsetof(Marks, generation), 0, NULL},
+  static PyMemberDef members[] = {{"reached", Py_T_PYSSIZET, offsetof(Marks, reached), Py_READONLY, NULL},
+                                  {"passed", Py_T_PYSSIZET, offsetof(Marks, passed), Py_READONLY, NULL},
+                                  {"iterators", Py_T_PYSSIZET, offsetof(Marks, iterators), Py_READONLY, NULL},
+                                  {"indexed", Py_T_PYSSIZET, offsetof(Marks, indexed), 0, NULL},
+                                  {"generation", Py_T_PYSSIZET, offsetof(Marks, generation), 0, NULL},
                                   {0}};
   static PyMethodDef methods[] = {{"iterate", METHOD(marks_iterate), METH_O, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_new, PyType_GenericNew},

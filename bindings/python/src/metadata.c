@@ -50,10 +50,10 @@ static PyObject* metadata_repr(Metadata* self) {
 
 bool add_metadata(PyObject* module) {
   static PyMemberDef members[] = {
-      {"topic", T_OBJECT_EX, offsetof(Metadata, topic), READONLY, NULL},
-      {"partition", T_INT, offsetof(Metadata, partition), READONLY, "-1 if the record failed before it had one."},
-      {"offset", T_LONGLONG, offsetof(Metadata, offset), READONLY, "-1 with acks=0, or if it is unknown."},
-      {"timestamp", T_LONGLONG, offsetof(Metadata, timestamp), READONLY, "Milliseconds since the Unix epoch."},
+      {"topic", Py_T_OBJECT_EX, offsetof(Metadata, topic), Py_READONLY, NULL},
+      {"partition", Py_T_INT, offsetof(Metadata, partition), Py_READONLY, "-1 if the record failed before it had one."},
+      {"offset", Py_T_LONGLONG, offsetof(Metadata, offset), Py_READONLY, "-1 with acks=0, or if it is unknown."},
+      {"timestamp", Py_T_LONGLONG, offsetof(Metadata, timestamp), Py_READONLY, "Milliseconds since the Unix epoch."},
       {0}};
   static PyMethodDef methods[] = {{"__reduce__", METHOD(metadata_reduce), METH_NOARGS, NULL}, {0}};
   static PyType_Slot slots[] = {

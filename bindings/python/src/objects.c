@@ -49,13 +49,3 @@ Py_hash_t hash_position(PyObject* topic, int partition, long long offset) {
   Py_XDECREF(position);
   return hash;
 }
-
-PyObject* take_exception(void) {
-  PyObject *type, *exception, *traceback;
-  PyErr_Fetch(&type, &exception, &traceback);
-  PyErr_NormalizeException(&type, &exception, &traceback);
-  if (traceback != NULL) PyException_SetTraceback(exception, traceback);
-  Py_XDECREF(type);
-  Py_XDECREF(traceback);
-  return exception;
-}

@@ -1,14 +1,16 @@
 #pragma once
 /* Helpers for Python objects, which all files of the extension use. */
 
-#define PY_SSIZE_T_CLEAN
 #include <Python.h>
 #include <klamm.h>
-#include <stdbool.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <structmember.h>
 #include <time.h>
+
+/* The limited API's Py_None is a function call, and each send needs it many times. The symbol is in the stable ABI. */
+#undef Py_None
+#define Py_None (&_Py_NoneStruct)
 
 #define METHOD(function) ((PyCFunction)(void (*)(void))(function))
 #define FINAL_TYPE (Py_TPFLAGS_DEFAULT | Py_TPFLAGS_IMMUTABLETYPE)
@@ -27,5 +29,3 @@ bool cache_text(PyObject** cached, const char* text);
 /* Implements == and != for a type whose __reduce__ returns all fields. */
 PyObject* compare_fields(PyTypeObject* type, PyObject* self, PyObject* other, int operation);
 Py_hash_t hash_position(PyObject* topic, int partition, long long offset);
-/* Clears the current exception and returns it. */
-PyObject* take_exception(void);

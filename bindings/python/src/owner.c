@@ -36,7 +36,7 @@ static void owner_free(Owner* self) {
 }
 
 bool add_owner(PyObject* module) {
-  static PyMemberDef members[] = {{"slot", T_ULONG, offsetof(Owner, slot), READONLY, NULL}, {0}};
+  static PyMemberDef members[] = {{"slot", Py_T_ULONG, offsetof(Owner, slot), Py_READONLY, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_new, owner_new}, {Py_tp_dealloc, owner_free}, {Py_tp_members, members}, {0}};
   static PyType_Spec spec = {
       .name = "klamm._native.Owner", .basicsize = sizeof(Owner), .flags = FINAL_TYPE, .slots = slots};

@@ -236,11 +236,11 @@ static PyObject* record_repr(Record* self) {
 
 bool add_record(PyObject* module) {
   static PyMemberDef members[] = {
-      {"topic", T_OBJECT_EX, offsetof(Record, topic), READONLY, NULL},
-      {"partition", T_INT, offsetof(Record, partition), READONLY, NULL},
-      {"offset", T_LONGLONG, offsetof(Record, offset), READONLY, NULL},
-      {"value", T_OBJECT_EX, offsetof(Record, value), READONLY, "None for a tombstone."},
-      {"timestamp", T_LONGLONG, offsetof(Record, timestamp), READONLY, "Milliseconds since the Unix epoch."},
+      {"topic", Py_T_OBJECT_EX, offsetof(Record, topic), Py_READONLY, NULL},
+      {"partition", Py_T_INT, offsetof(Record, partition), Py_READONLY, NULL},
+      {"offset", Py_T_LONGLONG, offsetof(Record, offset), Py_READONLY, NULL},
+      {"value", Py_T_OBJECT_EX, offsetof(Record, value), Py_READONLY, "None for a tombstone."},
+      {"timestamp", Py_T_LONGLONG, offsetof(Record, timestamp), Py_READONLY, "Milliseconds since the Unix epoch."},
       {0}};
   static PyGetSetDef properties[] = {
       {"key", (getter)record_key, NULL, "None for no key.", NULL},

@@ -22,9 +22,7 @@ typedef struct {
 static PyTypeObject* observed_headers_type;
 
 static bool wrong_type(const char* name, const char* expected, PyObject* given) {
-  PyObject* type = PyType_GetName(Py_TYPE(given));
-  if (type != NULL) PyErr_Format(PyExc_TypeError, "%s must be %s, not %U", name, expected, type);
-  Py_XDECREF(type);
+  PyErr_Format(PyExc_TypeError, "%s must be %s, not %T", name, expected, given);
   return false;
 }
 
@@ -217,8 +215,8 @@ static void observed_headers_free(ObservedHeaders* self) {
 }
 
 static bool add_observed_headers(PyObject* module) {
-  static PyMemberDef members[] = {{"headers", T_OBJECT_EX, offsetof(ObservedHeaders, headers), 0, NULL},
-                                  {"is_queued", T_BOOL, offsetof(ObservedHeaders, is_queued), READONLY, NULL},
+  static PyMemberDef members[] = {{"headers", Py_T_OBJECT_EX, offsetof(ObservedHeaders, headers), 0, NULL},
+                                  {"is_queued", Py_T_BOOL, offsetof(ObservedHeaders, is_queued), Py_READONLY, NULL},
                                   {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, observed_headers_new}, {Py_tp_dealloc, observed_headers_free}, {Py_tp_members, members}, {0}};
@@ -243,7 +241,7 @@ bool add_sender(PyObject* module) {
   static PyMethodDef methods[] = {{"send", METHOD(sender_send), METH_FASTCALL | METH_KEYWORDS, documentation},
                                   {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL},
                                   {0}};
-  static PyMemberDef members[] = {{"_mailbox", T_OBJECT_EX, offsetof(Sender, mailbox), 0, NULL}, {0}};
+  static PyMemberDef members[] = {{"_mailbox", Py_T_OBJECT_EX, offsetof(Sender, mailbox), 0, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_dealloc, sender_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
   static PyType_Spec spec = {.name = "klamm._native.Sender",
                              .basicsize = sizeof(Sender),

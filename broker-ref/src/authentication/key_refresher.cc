@@ -1,12 +1,11 @@
 #include "authentication/key_refresher.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <new>
 #include <system_error>
 #include <utility>
 
+#include "base/format.h"
 #include "base/process.h"
 
 namespace klamm::broker::authentication {
@@ -61,7 +60,7 @@ Status KeyRefresher::refresh() try {
   KLAMM_TRY_ASSIGN(std::string text, source_.fetch(stopping_));
   if (!text.empty() && text == text_) return {};
   auto keys = KeySet::parse(text);
-  if (!keys) return fail(keys.error().code(), fmt::format("{}: {}", source_.name, keys.error().context()));
+  if (!keys) return fail(keys.error().code(), formatted("{}: {}", source_.name, keys.error().context()));
   if ((*keys)->size() == 0) log_.warn("{} has no RSA or EC key for signatures, so no token is valid", source_.name);
   text_ = std::move(text);
   const MutexLock lock(mutex_);

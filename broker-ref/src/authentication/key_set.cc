@@ -1,7 +1,5 @@
 #include "authentication/key_set.h"
 
-#include <fmt/format.h>
-
 #ifdef KLAMM_HAS_CJOSE
 #include <cjose/jws.h>
 #endif
@@ -10,6 +8,7 @@
 
 #include "base/encoding.h"
 #include "base/shared_library.h"
+#include "json/json_text.h"
 #include "security/oauth/jwt.h"
 
 namespace klamm::broker::authentication {
@@ -91,14 +90,13 @@ std::string publicPartOf(const security::Json& key) {
   constexpr std::size_t kMinModulusBytes = 256;
   const auto text = [&](std::string_view name) { return security::textOf(key, name); };
   const auto bytes = [&](std::string_view name) { return fromBase64Url(text(name)).value_or("").size(); };
-  const auto quoted = [&](std::string_view name) { return jsonString(text(name)); };
   const security::Json& operations = security::memberOf(key, "key_ops");
   if (!text("use").empty() && text("use") != "sig") return {};
   if (operations.type != security::Json::Type::Null && !security::isOrContains(operations, "verify")) return {};
   if (text("kty") == "RSA" && bytes("n") >= kMinModulusBytes && bytes("e") > 0)
-    return fmt::format(R"({{"kty":"RSA","n":{},"e":{}}})", quoted("n"), quoted("e"));
+    return JsonText::object({{"kty", "RSA"}, {"n", text("n")}, {"e", text("e")}}).text();
   if (text("kty") == "EC" && bytes("x") > 0 && bytes("y") > 0)
-    return fmt::format(R"({{"kty":"EC","crv":{},"x":{},"y":{}}})", quoted("crv"), quoted("x"), quoted("y"));
+    return JsonText::object({{"kty", "EC"}, {"crv", text("crv")}, {"x", text("x")}, {"y", text("y")}}).text();
   return {};
 }
 

@@ -1,11 +1,10 @@
 #include "authentication/mechanisms.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "authentication/oauth.h"
 #include "authentication/principal_builder.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "security/kerberos.h"
 #include "security/plain.h"
@@ -21,7 +20,7 @@ Status refuseCustomHandler(const MechanismInputs& inputs, std::string_view built
   const std::string name(trimmed(inputs.lookUp("sasl.server.callback.handler.class").value_or("")));
   if (name.empty() || name == builtIn) return {};
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("sasl.server.callback.handler.class={} names a Java class, which is not supported", name));
+              formatted("sasl.server.callback.handler.class={} names a Java class, which is not supported", name));
 }
 
 MadeMechanism makePlain(const MechanismInputs& inputs) {
@@ -70,7 +69,7 @@ Result<std::unique_ptr<security::ServerMechanism>> makeMechanism(const Mechanism
     if (row.name == inputs.mechanism) return row.make(inputs);
     names.append(names.empty() ? "" : ", ").append(row.name);
   }
-  return fail(ErrorCode::InvalidConfig, fmt::format("this mechanism is not supported; use one of {}", names));
+  return fail(ErrorCode::InvalidConfig, formatted("this mechanism is not supported; use one of {}", names));
 }
 
 }  // namespace klamm::broker::authentication

@@ -1,8 +1,5 @@
 #include "authentication/oauth.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -14,9 +11,11 @@
 #include <vector>
 
 #include "authentication/key_refresher.h"
+#include "base/format.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "base/time_limit.h"
+#include "base/url.h"
 #include "security/oauth/bearer.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/settings.h"
@@ -33,7 +32,7 @@ using MadeValidator = Result<std::unique_ptr<security::TokenValidator>>;
 
 constexpr std::string_view kJwksKey = "sasl.oauthbearer.jwks.endpoint.url";
 
-tl::unexpected<Error> refuseToken(std::string reason) {
+std::unexpected<Error> refuseToken(std::string reason) {
   return fail(ErrorCode::SaslAuthenticationFailed, std::move(reason));
 }
 
@@ -49,7 +48,7 @@ struct ClaimRules {
     if (now - skewMillis >= *identity.expiresAt) return refuseToken("has expired");
     if (security::memberOf(jwt.claims, start).type != security::Json::Type::Null &&
         jwt.time(start).value_or(INT64_MAX) > now + skewMillis)
-      return refuseToken(fmt::format("is not valid yet, according to its {} claim", start));
+      return refuseToken(formatted("is not valid yet, according to its {} claim", start));
     if (std::max(jwt.time("iat"), jwt.time(start)) > identity.expiresAt) return refuseToken("expires before it starts");
     return identity;
   }
@@ -61,8 +60,8 @@ class UnsecuredValidator final : public security::TokenValidator {
   UnsecuredValidator(ClaimRules rules, std::vector<std::string> requiredScopes, const Clock& clock)
       : rules_(std::move(rules)), requiredScopes_(std::move(requiredScopes)), clock_(clock) {}
 
-  tl::expected<Identity, Refusal> validate(std::string_view token) override {
-    const auto refuse = [](Refusal refusal) { return tl::unexpected<Refusal>(std::move(refusal)); };
+  std::expected<Identity, Refusal> validate(std::string_view token) override {
+    const auto refuse = [](Refusal refusal) { return std::unexpected<Refusal>(std::move(refusal)); };
     const auto jwt = Jwt::parse(token);
     if (!jwt) return refuse({jwt.error().context()});
     if (jwt->isSigned || security::textOf(jwt->header, "alg") != "none")
@@ -71,7 +70,7 @@ class UnsecuredValidator final : public security::TokenValidator {
     if (!identity) return refuse({identity.error().context()});
     for (const std::string& scope : requiredScopes_) {
       if (!security::isOrContains(security::memberOf(jwt->claims, rules_.scope), scope))
-        return refuse({"lacks the scope " + scope, fmt::format("[{}]", fmt::join(requiredScopes_, ", "))});
+        return refuse({"lacks the scope " + scope, formatted("[{}]", joinedWith(requiredScopes_, ", "))});
     }
     return *std::move(identity);
   }
@@ -93,8 +92,8 @@ class SignedValidator final : public security::TokenValidator {
         keys_(std::move(keys)),
         clock_(clock) {}
 
-  tl::expected<Identity, Refusal> validate(std::string_view token) override {
-    return check(token).map_error([](const Error& error) { return Refusal{error.context()}; });
+  std::expected<Identity, Refusal> validate(std::string_view token) override {
+    return check(token).transform_error([](const Error& error) { return Refusal{error.context()}; });
   }
 
  private:
@@ -140,9 +139,9 @@ MadeValidator unsecuredValidator(const MechanismInputs& inputs, const security::
   // As in Kafka, settings that are meant for another listener or mechanism must not let anyone in.
   if (!inputs.hasOwnJaasConfig || jaas.moduleName() != "OAuthBearerLoginModule") {
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("{} is missing; set it, or remove the mechanism from this listener. Unsigned tokens need "
-                            "OAuthBearerLoginModule in listener.name.LISTENER.oauthbearer.sasl.jaas.config",
-                            kJwksKey));
+                formatted("{} is missing; set it, or remove the mechanism from this listener. Unsigned tokens need "
+                          "OAuthBearerLoginModule in listener.name.LISTENER.oauthbearer.sasl.jaas.config",
+                          kJwksKey));
   }
   const security::LookUp option = [&](std::string_view name) { return jaas.option(name); };
   const auto skew = parseDecimal<std::int32_t>(settingOf(option, "unsecuredValidatorAllowableClockSkewMs", "0"));
@@ -178,7 +177,7 @@ Result<KeyRefresher::Source> keySource(const MechanismInputs& inputs, const secu
   source.fetch = [request, name = source.name](const std::atomic<bool>& cancelled) -> Result<std::string> {
     KLAMM_TRY_ASSIGN(HttpResponse response, sendHttp(request, cancelled));
     if (response.succeeded()) return std::move(response.body);
-    return fail(security::errorCodeOf(response), fmt::format("{} responded with status {}", name, response.status));
+    return fail(security::errorCodeOf(response), formatted("{} responded with status {}", name, response.status));
   };
   return source;
 }
@@ -188,7 +187,7 @@ Result<std::string> expectedClaim(const MechanismInputs& inputs, std::string_vie
   std::string value = settingOf(inputs.lookUp, key);
   if (!splitList(value).empty()) return value;
   if (!security::isEnabled(inputs.lookUp, waiver))
-    return fail(ErrorCode::InvalidConfig, fmt::format("{} is missing; set it, or set {}=true", key, waiver));
+    return fail(ErrorCode::InvalidConfig, formatted("{} is missing; set it, or set {}=true", key, waiver));
   inputs.log.warn("{} is not set, so the broker does not check that claim of a token", key);
   return std::string();
 }

@@ -1,12 +1,12 @@
 #include "authentication/principal_builder.h"
 
-#include <fmt/format.h>
 #include <re2/re2.h>
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::broker::authentication {
@@ -58,13 +58,13 @@ using RulePointer = std::shared_ptr<const MappingRule>;
   auto compiled = std::make_shared<RE2>(translated, RE2::Quiet);
   if (compiled->ok()) return compiled;
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("the pattern {} is not valid in RE2: {}", pattern, compiled->error()));
+              formatted("the pattern {} is not valid in RE2: {}", pattern, compiled->error()));
 }
 
 /// Parses the replacement of Java's String.replaceAll(): $1, ${name}, and a backslash before a literal character.
 [[nodiscard]] Result<TextTemplate> parseReplacement(std::string_view text, const RE2& pattern) {
   const auto groups = static_cast<std::size_t>(pattern.NumberOfCapturingGroups());
-  const auto noGroup = fail(ErrorCode::InvalidConfig, fmt::format("{} refers to a group that its pattern lacks", text));
+  const auto noGroup = fail(ErrorCode::InvalidConfig, formatted("{} refers to a group that its pattern lacks", text));
   TextTemplate result;
   for (std::size_t at = 0; at < text.size();) {
     const char c = text[at];
@@ -107,7 +107,7 @@ using RulePointer = std::shared_ptr<const MappingRule>;
     const std::size_t end = std::min(text.find_first_not_of("0123456789", at), text.size());
     const auto number = parseDecimal<std::size_t>(text.substr(at, end - at));
     if (!number || *number > components)
-      return fail(ErrorCode::InvalidConfig, fmt::format("{} refers to a component that the rule lacks", text));
+      return fail(ErrorCode::InvalidConfig, formatted("{} refers to a component that the rule lacks", text));
     result.addValue(*number);
     at = end;
   }
@@ -212,14 +212,14 @@ Result<std::string> PrincipalBuilder::nameOfSubject(std::string_view subject) co
     if (auto name = applyRule(*rule, subject)) return *std::move(name);
   }
   return fail(ErrorCode::SaslAuthenticationFailed,
-              fmt::format("no rule in ssl.principal.mapping.rules matches {}", subject));
+              formatted("no rule in ssl.principal.mapping.rules matches {}", subject));
 }
 
 Result<std::string> PrincipalBuilder::nameOfPrincipal(std::string_view principal, std::string_view defaultRealm) const {
   static const RE2 kSyntax("([^/@]*)(?:/([^/@]*))?@([^/@]*)");
   const auto refuse = [&](std::string_view reason) {
     return fail(ErrorCode::SaslAuthenticationFailed,
-                fmt::format("sasl.kerberos.principal.to.local.rules has {} for {}", reason, principal));
+                formatted("sasl.kerberos.principal.to.local.rules has {} for {}", reason, principal));
   };
   std::vector<re2::StringPiece> parts(3);  // realm, name, host
   if (!RE2::FullMatch(pieceOf(principal), kSyntax, &parts[1], &parts[2], &parts[0])) return refuse("no rule");

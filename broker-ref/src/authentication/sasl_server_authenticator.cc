@@ -1,12 +1,11 @@
 #include "authentication/sasl_server_authenticator.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/time_limit.h"
 #include "base/utf8.h"
@@ -36,12 +35,12 @@ constexpr std::size_t kMaxUserName = 32'000;
   const std::string_view name = protocol::apiInfo(api).name;
   if (!isRequestFor(api, frame)) {
     return fail(ErrorCode::IllegalSaslState,
-                fmt::format("the client has not logged in, and sent another request than {}", name));
+                formatted("the client has not logged in, and sent another request than {}", name));
   }
   KLAMM_TRY_ASSIGN(protocol::RequestFrame request, protocol::parseRequest(frame));
   if (hasKnownVersion(request)) return request;
   return fail(ErrorCode::UnsupportedVersion,
-              fmt::format("{} request with unsupported version {}", name, request.version()));
+              formatted("{} request with unsupported version {}", name, request.version()));
 }
 
 }  // namespace
@@ -97,7 +96,7 @@ auto SaslServerAuthenticator::duringSession(const Buffer& frame, TimePoint now) 
     return request ? handshake(*request) : refuse(request.error());
   }
   if (!hasExpired(now)) return {};
-  return refuse({ErrorCode::IllegalSaslState, fmt::format("the session of {} has expired", shortened(*user_))});
+  return refuse({ErrorCode::IllegalSaslState, formatted("the session of {} has expired", shortened(*user_))});
 }
 
 auto SaslServerAuthenticator::handshake(const protocol::RequestFrame& request) -> Verdict {
@@ -111,14 +110,13 @@ auto SaslServerAuthenticator::handshake(const protocol::RequestFrame& request) -
   }
   if (chosen == nullptr) {
     response.errorCode = ErrorCode::UnsupportedSaslMechanism;
-    return respond(
-        request, response,
-        {response.errorCode, fmt::format("the mechanism {} is not enabled", shortened(body->mechanism, 30))});
+    return respond(request, response,
+                   {response.errorCode, formatted("the mechanism {} is not enabled", shortened(body->mechanism, 30))});
   }
   if (mechanism_ != nullptr && chosen != mechanism_) {
     pendingFailure_ = {ErrorCode::SaslAuthenticationFailed,
-                       fmt::format("Cannot change the SASL mechanism from {} to {} during re-authentication",
-                                   mechanism_->name, chosen->name)};
+                       formatted("Cannot change the SASL mechanism from {} to {} during re-authentication",
+                                 mechanism_->name, chosen->name)};
   }
   mechanism_ = chosen;
   login_ = chosen->server->begin();
@@ -167,7 +165,7 @@ Result<std::string> SaslServerAuthenticator::evaluate(std::string_view message, 
     return fail(ErrorCode::SaslAuthenticationFailed, "Authentication failed: the user name is not valid");
   if (user_ && *user_ != name) {
     return fail(ErrorCode::SaslAuthenticationFailed,
-                fmt::format("Cannot change principals during re-authentication from User.{}: User.{}", *user_, name));
+                formatted("Cannot change principals during re-authentication from User.{}: User.{}", *user_, name));
   }
   std::optional<Millis> lifetime;
   if (mechanism_->maxSession > Millis(0)) lifetime = mechanism_->maxSession;

@@ -1,9 +1,8 @@
 #include "config/authorizer_config.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "config/node_config.h"
 
@@ -28,7 +27,7 @@ constexpr std::string_view kAllowEveryone = "allow.everyone.if.no.acl.found";
     if (user.empty()) continue;
     if (user.find(':') == std::string_view::npos)
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("{0} lists {1} without a type: write User:{1}", kSuperUsers, user));
+                  formatted("{0} lists {1} without a type: write User:{1}", kSuperUsers, user));
     authorizer.superUsers.emplace(user);
   }
   return {};
@@ -46,7 +45,7 @@ constexpr std::string_view kAllowEveryone = "allow.everyone.if.no.acl.found";
     });
     if (found == known.end())
       return invalidValue(config.text("early.start.listeners"), "early.start.listeners",
-                          fmt::format("no listener has the name {}", name));
+                          formatted("no listener has the name {}", name));
     early.push_back(*found);
   }
   return early;
@@ -61,7 +60,7 @@ Result<std::optional<AuthorizerConfig>> authorizerOf(const BrokerConfig& config)
   if (name.empty()) return std::nullopt;
   if (name != kStandardAuthorizer)
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("authorizer.class.name={} is not supported: use {}", name, kStandardAuthorizer));
+                formatted("authorizer.class.name={} is not supported: use {}", name, kStandardAuthorizer));
   KLAMM_TRY(readSuperUsers(entryOf(config, kSuperUsers), authorizer));
   authorizer.allowsIfNoAcl = lowerCase(entryOf(config, kAllowEveryone)) == "true";
   return authorizer;

@@ -1,8 +1,7 @@
 #include "config/broker_config.h"
 
-#include <fmt/format.h>
-
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "config/provided_values.h"
 
@@ -16,14 +15,14 @@ constexpr std::string_view kMechanismPrefixes[] = {"gssapi", "oauthbearer", "pla
 
 [[nodiscard]] std::string keyFor(const ScopedKey& scoped) {
   if (scoped.listener.empty()) return std::string(scoped.key);
-  return fmt::format("{}{}.{}{}{}", kListenerPrefix, scoped.listener, scoped.mechanism,
-                     scoped.mechanism.empty() ? "" : ".", scoped.key);
+  return formatted("{}{}.{}{}{}", kListenerPrefix, scoped.listener, scoped.mechanism,
+                   scoped.mechanism.empty() ? "" : ".", scoped.key);
 }
 
 [[nodiscard]] Status checkEntry(const ConfigRow& row, const std::string& value) {
   if (row.name == "replica.selector.class" && !plainValue(row, value).empty() &&
       plainValue(row, value) != kRackAwareSelector)
-    return fail(ErrorCode::InvalidConfig, fmt::format("{} must be empty or {}", row.name, kRackAwareSelector));
+    return fail(ErrorCode::InvalidConfig, formatted("{} must be empty or {}", row.name, kRackAwareSelector));
   return validateValue(row, value, ErrorCode::InvalidConfig);
 }
 
@@ -35,7 +34,7 @@ ScopedKey scopeOf(std::string_view key) {
     return {.key = key};
   ScopedKey scoped{lowerCase(key.substr(kListenerPrefix.size(), dot - kListenerPrefix.size())), key.substr(dot + 1)};
   for (const std::string_view mechanism : kMechanismPrefixes) {
-    if (lowerCase(scoped.key.substr(0, mechanism.size() + 1)) != fmt::format("{}.", mechanism)) continue;
+    if (lowerCase(scoped.key.substr(0, mechanism.size() + 1)) != formatted("{}.", mechanism)) continue;
     return {scoped.listener, scoped.key.substr(mechanism.size() + 1), std::string(mechanism)};
   }
   return scoped;
@@ -75,7 +74,7 @@ Result<BrokerConfig> makeExpanded(const BrokerConfig::Entries& entries) {
 
 bool isExpanded(const BrokerConfig& config, std::string_view key) {
   const auto keys = config.entries().find(kExpandedKeys);
-  return keys != config.entries().end() && (',' + keys->second).find(fmt::format(",{},", key)) != std::string::npos;
+  return keys != config.entries().end() && (',' + keys->second).find(formatted(",{},", key)) != std::string::npos;
 }
 
 std::string_view BrokerConfig::text(BrokerKey key) const {

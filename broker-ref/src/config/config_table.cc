@@ -1,8 +1,9 @@
 #include "config/config_table.h"
 
-#include <fmt/format.h>
-
 #include <vector>
+
+#include "base/float_text.h"
+#include "base/format.h"
 
 namespace klamm::broker::config {
 namespace {
@@ -11,27 +12,29 @@ namespace {
 std::string kafkaMessage(const ConfigRow& row, const ConfigViolation& violation) {
   using Kind = ConfigViolation::Kind;
   const ConfigRange& range = row.range;
-  const std::string invalid = fmt::format("Invalid value {} for configuration {}", violation.text, row.name);
+  const std::string invalid = formatted("Invalid value {} for configuration {}", violation.text, row.name);
   switch (violation.kind) {
     case Kind::WrongType:
       if (row.type == ConfigType::Boolean) return invalid + ": Expected value to be either true or false";
-      return fmt::format("{}: Not a number of type {}", invalid, configTypeName(row.type));
+      return formatted("{}: Not a number of type {}", invalid, configTypeName(row.type));
     case Kind::TooSmall:
     case Kind::TooLarge:
       if (range.orMinusOne)
-        return fmt::format("{}: Value must be between {} and {} or equal to -1", invalid, range.min, range.max);
-      if (violation.kind == Kind::TooSmall) return fmt::format("{}: Value must be at least {}", invalid, range.min);
-      return fmt::format("{}: Value must be no more than {}", invalid, range.max);
+        return formatted("{}: Value must be between {} and {} or equal to -1", invalid, shortestText(range.min),
+                         shortestText(range.max));
+      if (violation.kind == Kind::TooSmall)
+        return formatted("{}: Value must be at least {}", invalid, shortestText(range.min));
+      return formatted("{}: Value must be no more than {}", invalid, shortestText(range.max));
     case Kind::NotAChoice:
-      return fmt::format("{}: String must be one of: {}", invalid, range.choices);
+      return formatted("{}: String must be one of: {}", invalid, range.choices);
     case Kind::Empty:
       if (row.type != ConfigType::List) return invalid + ": String must be non-empty";
-      return fmt::format("Configuration '{}' must not be empty. Valid values include: {}", row.name,
-                         range.choices.empty() ? "any non-empty value" : fmt::format("[{}]", range.choices));
+      return formatted("Configuration '{}' must not be empty. Valid values include: {}", row.name,
+                       range.choices.empty() ? "any non-empty value" : formatted("[{}]", range.choices));
     case Kind::EmptyEntry:
-      return fmt::format("Configuration '{}' values must not be empty.", row.name);
+      return formatted("Configuration '{}' values must not be empty.", row.name);
     case Kind::NotAReplica:
-      return fmt::format(
+      return formatted(
           "Invalid value [{0}] for configuration {1}: {1} must be the literal '*' or a list of replicas in the "
           "following format: [partitionId]:[brokerId],[partitionId]:[brokerId],...",
           violation.text, row.name);

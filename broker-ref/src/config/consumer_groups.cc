@@ -1,9 +1,8 @@
 #include "config/consumer_groups.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "config/node_config.h"
 
 namespace klamm::broker::config {
@@ -34,14 +33,14 @@ Status checkConsumerGroups(const BrokerConfig& config) {
     const std::int64_t value = valueOf(config, {key, min, max});
     if (value >= config.number(min) && value <= config.number(max)) continue;
     return invalidValue(config.text(key), key,
-                        fmt::format("it must be between {} ({}) and {} ({})", min.row().name, config.text(min),
-                                    max.row().name, config.text(max)));
+                        formatted("it must be between {} ({}) and {} ({})", min.row().name, config.text(min),
+                                  max.row().name, config.text(max)));
   }
   for (const auto& [interval, session] : {std::pair(kConsumerHeartbeatInterval, kConsumerSessionTimeout),
                                           std::pair(kShareHeartbeatInterval, kShareSessionTimeout)}) {
     if (valueOf(config, interval) < valueOf(config, session)) continue;
     return invalidValue(config.text(interval.value), interval.value,
-                        fmt::format("it must be less than {}", session.value.row().name));
+                        formatted("it must be less than {}", session.value.row().name));
   }
   constexpr BrokerKey kShareAssignors("group.share.assignors");
   for (const std::string& name : config.list(kShareAssignors))

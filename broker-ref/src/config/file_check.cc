@@ -1,12 +1,10 @@
 #include "config/file_check.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "config/consumer_groups.h"
 #include "config/ignored_keys.h"
@@ -29,7 +27,7 @@ using Warnings = std::vector<std::string>;
 [[nodiscard]] std::string namesOf(const Listeners& listeners) {
   std::vector<std::string_view> names;
   for (const Listener& listener : listeners) names.push_back(listener.name);
-  return fmt::format("{}", fmt::join(names, ", "));
+  return joinedWith(names, ", ");
 }
 
 /// Only an IPv4 address and an IPv6 address may share a port.
@@ -48,7 +46,7 @@ using Warnings = std::vector<std::string>;
     for (const Listener* other = listeners.data(); other != &listener; ++other)
       if (collide(other->bound, listener.bound))
         return invalidValue(config.text("listeners"), "listeners",
-                            fmt::format("give {} and {} different ports", other->name, listener.name));
+                            formatted("give {} and {} different ports", other->name, listener.name));
   }
   for (const std::string& name : controllerListenerNamesOf(config)) KLAMM_TRY(protocolOf(config, name));
   return {};
@@ -66,15 +64,14 @@ using Warnings = std::vector<std::string>;
     if (isListening == isController(config)) continue;
     if (isListening)
       return invalidValue(config.text("listeners"), "listeners",
-                          fmt::format("the node has only the broker role: remove the controller listener {}", name));
-    std::string message =
-        fmt::format("other nodes cannot reach this controller: add {}://HOST:PORT to listeners", name);
+                          formatted("the node has only the broker role: remove the controller listener {}", name));
+    std::string message = formatted("other nodes cannot reach this controller: add {}://HOST:PORT to listeners", name);
     if (needsThem) return fail(ErrorCode::InvalidConfig, std::move(message));
     warnings.push_back(std::move(message));
   }
   if (isBroker(config) || listeners.size() == names.size()) return {};
   return invalidValue(config.text("listeners"), "listeners",
-                      fmt::format("the node has only the controller role: keep only {}", fmt::join(names, ", ")));
+                      formatted("the node has only the controller role: keep only {}", joinedWith(names, ", ")));
 }
 
 /// Applies to a single node too, since the next node will use the same file.
@@ -103,8 +100,8 @@ using Warnings = std::vector<std::string>;
   const std::vector<std::string> enabled = mechanismsOf(config, listener);
   if (!protocol.starts_with("SASL") || std::count(enabled.begin(), enabled.end(), config.text(key)) != 0) return {};
   return invalidValue(config.text(key), key,
-                      fmt::format("it must be one of the sasl.enabled.mechanisms of the listener {}: {}", listener,
-                                  fmt::join(enabled, ", ")));
+                      formatted("it must be one of the sasl.enabled.mechanisms of the listener {}: {}", listener,
+                                joinedWith(enabled, ", ")));
 }
 
 [[nodiscard]] Status checkPeerMechanisms(const BrokerConfig& config) {
@@ -125,7 +122,7 @@ using Warnings = std::vector<std::string>;
     if (findListener(listeners, entry.name) != nullptr) continue;
     if (std::find(controllers.begin(), controllers.end(), entry.name) != controllers.end()) continue;
     return invalidValue(config.text("advertised.listeners"), "advertised.listeners",
-                        fmt::format("no listener has the name {}: add it to listeners, or remove it here", entry.name));
+                        formatted("no listener has the name {}: add it to listeners, or remove it here", entry.name));
   }
   return {};
 }
@@ -138,13 +135,13 @@ using Warnings = std::vector<std::string>;
   if (!isBroker(config)) return {};
   const std::string name = interBrokerListenerOf(config);
   if (!config.isSet("inter.broker.listener.name") && name != config.text("security.inter.broker.protocol"))
-    warnings.push_back(fmt::format("inter.broker.listener.name is not set, so brokers use the listener {}", name));
+    warnings.push_back(formatted("inter.broker.listener.name is not set, so brokers use the listener {}", name));
   KLAMM_TRY_ASSIGN(const Listeners listeners, brokerListenersOf(config));
   const bool hasList = config.isSet("advertised.listeners");
   for (const Listener& listener : listeners)
     if (!listener.advertised && (hasList ? listener.name == name : listener.bound.host == "0.0.0.0"))
       warnings.push_back(
-          fmt::format("advertised.listeners has no entry for {}, so the broker chooses the address", listener.name));
+          formatted("advertised.listeners has no entry for {}, so the broker chooses the address", listener.name));
   return {};
 }
 
@@ -178,7 +175,7 @@ constexpr std::string_view kBufferRule = "it must exceed 1 MiB for each of log.c
     if (config.number(key) < config.number(kFetchWait))
       return invalidValue(
           config.text(key), key,
-          fmt::format("it must be at least {}, which is {}", kFetchWait.row().name, config.text(kFetchWait)));
+          formatted("it must be at least {}, which is {}", kFetchWait.row().name, config.text(kFetchWait)));
   KLAMM_TRY_ASSIGN(const auto overrides, connectionOverridesOf(config));
   if (config.number("max.connections.per.ip") == 0 && overrides.empty())
     return invalidValue("0", "max.connections.per.ip",

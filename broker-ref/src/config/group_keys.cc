@@ -1,10 +1,8 @@
 #include "config/group_keys.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/time_text.h"
 
@@ -27,7 +25,7 @@ constexpr ConfigRow kGroupRows[] = {
   const std::size_t dot = key.find('.');
   std::string_view rest = key.substr(dot + 1);
   if (rest == "num.standby.replicas") rest = "standby.replicas";
-  return findBrokerRow(fmt::format("group.{}.{}.{}", key.substr(0, dot), side, rest));
+  return findBrokerRow(formatted("group.{}.{}.{}", key.substr(0, dot), side, rest));
 }
 
 /// Returns the value of an integer key in `settings`, or else `otherwise`.
@@ -49,18 +47,18 @@ constexpr ConfigRow kGroupRows[] = {
   const std::int64_t highest = numberOf(*max, file);
   if (value >= lowest && value <= highest) return {};
   return fail(ErrorCode::InvalidConfig,
-              min == nullptr ? fmt::format("{} must be less than or equal to {}", row.name, highest)
-                             : fmt::format("{} must be in the range {} to {} inclusive.", row.name, lowest, highest));
+              min == nullptr ? formatted("{} must be less than or equal to {}", row.name, highest)
+                             : formatted("{} must be in the range {} to {} inclusive.", row.name, lowest, highest));
 }
 
 [[nodiscard]] Status checkSession(std::string_view groupType, const Settings& own, const BrokerConfig& file) {
-  const std::string session = fmt::format("{}.session.timeout.ms", groupType);
-  const std::string heartbeat = fmt::format("{}.heartbeat.interval.ms", groupType);
+  const std::string session = formatted("{}.session.timeout.ms", groupType);
+  const std::string heartbeat = formatted("{}.heartbeat.interval.ms", groupType);
   const auto effective = [&](const std::string& key) {
     return numberIn(own, key, numberOf(*findBrokerRow(findGroupRow(key)->synonym), file));
   };
   if ((!own.contains(session) && !own.contains(heartbeat)) || effective(session) > effective(heartbeat)) return {};
-  return fail(ErrorCode::InvalidConfig, fmt::format("{} must be greater than {}", session, heartbeat));
+  return fail(ErrorCode::InvalidConfig, formatted("{} must be greater than {}", session, heartbeat));
 }
 
 [[nodiscard]] Status checkNames(const Settings& own, const BrokerConfig& file) {
@@ -75,8 +73,8 @@ constexpr ConfigRow kGroupRows[] = {
   if (assignor == own.end() || std::find(known.begin(), known.end(), trimmed(assignor->second)) != known.end())
     return {};
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("{} '{}' is not a registered task assignor. Registered assignors are: [{}].", assignor->first,
-                          trimmed(assignor->second), fmt::join(known, ", ")));
+              formatted("{} '{}' is not a registered task assignor. Registered assignors are: [{}].", assignor->first,
+                        trimmed(assignor->second), joinedWith(known, ", ")));
 }
 
 }  // namespace
@@ -87,7 +85,7 @@ const ConfigRow* findGroupRow(std::string_view name) noexcept { return detail::f
 
 Status checkGroupConfig(std::string_view name, std::string_view value) {
   const ConfigRow* row = findGroupRow(name);
-  if (row == nullptr) return fail(ErrorCode::InvalidConfig, fmt::format("Unknown group config name: {}", name));
+  if (row == nullptr) return fail(ErrorCode::InvalidConfig, formatted("Unknown group config name: {}", name));
   KLAMM_TRY(checkValue(*row, value));
   constexpr std::string_view kByDuration = "by_duration:";
   value = trimmed(value);
@@ -95,8 +93,8 @@ Status checkGroupConfig(std::string_view name, std::string_view value) {
   const auto duration = parseIsoDuration(value.substr(kByDuration.size()));
   if (duration && *duration >= Millis(0)) return {};
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("Invalid value {} for configuration {}: the duration must be 0 or more, such as P1DT2H30M",
-                          value, name));
+              formatted("Invalid value {} for configuration {}: the duration must be 0 or more, such as P1DT2H30M",
+                        value, name));
 }
 
 Status checkGroupConfigsTogether(const Settings& own, const BrokerConfig& file) {

@@ -1,13 +1,11 @@
 #include "config/ignored_keys.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <initializer_list>
 #include <map>
 
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "config/authorizer_config.h"
 #include "config/group_keys.h"
@@ -115,9 +113,9 @@ Status checkSecurity(const BrokerConfig& config) {
     if (row == nullptr || row->support != Support::Rejected || isStandard(*row, value) || !applies(scoped, protocols))
       continue;
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("{}={} is not supported yet, and would not protect the cluster. To run without this "
-                            "protection, remove the setting",
-                            key, row->type == ConfigType::Password ? std::string("[hidden]") : value));
+                formatted("{}={} is not supported yet, and would not protect the cluster. To run without this "
+                          "protection, remove the setting",
+                          key, row->type == ConfigType::Password ? std::string("[hidden]") : value));
   }
   return {};
 }
@@ -133,24 +131,24 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
     const ConfigRow* row = findBrokerRow(scoped.key);
     if (key == kExpandedKeys) continue;
     if (!scoped.listener.empty() && !protocols.contains(scoped.listener)) {
-      warnings.push_back(fmt::format("configuration key {} is ignored: no listener has the name {} (see listeners)",
-                                     key, scoped.listener));
+      warnings.push_back(formatted("configuration key {} is ignored: no listener has the name {} (see listeners)", key,
+                                   scoped.listener));
     } else if (isAuthorizerKey(key)) {
       if (config.text("authorizer.class.name").empty()) ignored.push_back(key);
     } else if (row == nullptr && !isFreeForm(key)) {
       const std::string_view nearest = nearestName(brokerRows(), key);
       const bool isShown = looksLikeKey(key) && (!nearest.empty() || value.find_first_not_of('=') != std::string::npos);
-      warnings.push_back(fmt::format("unknown configuration key {} is ignored{}", isShown ? key : "[hidden]",
-                                     nearest.empty() ? std::string() : fmt::format("; did you mean {}?", nearest)));
+      warnings.push_back(formatted("unknown configuration key {} is ignored{}", isShown ? key : "[hidden]",
+                                   nearest.empty() ? std::string() : formatted("; did you mean {}?", nearest)));
     } else if (row == nullptr || isIgnored(*row, scoped, value, protocols)) {
       ignored.push_back(key);
     } else if (isForControllers(key) && !isController(config)) {
-      warnings.push_back(fmt::format("{} has no effect without the controller role: set it on the controllers", key));
+      warnings.push_back(formatted("{} has no effect without the controller role: set it on the controllers", key));
     } else if (isForBrokers(key) && row->support != Support::NotNeeded && !isBroker(config)) {
-      warnings.push_back(fmt::format("{} has no effect without the broker role: set it on the brokers", key));
+      warnings.push_back(formatted("{} has no effect without the broker role: set it on the brokers", key));
     }
   }
-  if (!ignored.empty()) warnings.push_back(fmt::format("these settings have no effect: {}", fmt::join(ignored, ", ")));
+  if (!ignored.empty()) warnings.push_back(formatted("these settings have no effect: {}", joinedWith(ignored, ", ")));
 }
 
 bool isUnsupportedProtection(std::string_view key) {

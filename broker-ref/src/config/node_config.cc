@@ -1,10 +1,9 @@
 #include "config/node_config.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::broker::config {
@@ -93,9 +92,9 @@ constexpr BrokerKey kVoters("controller.quorum.voters");
 
 }  // namespace
 
-tl::unexpected<Error> invalidValue(std::string_view value, BrokerKey key, std::string_view reason) {
+std::unexpected<Error> invalidValue(std::string_view value, BrokerKey key, std::string_view reason) {
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("Invalid value {} for configuration {}: {}", value, key.row().name, reason));
+              formatted("Invalid value {} for configuration {}: {}", value, key.row().name, reason));
 }
 
 Result<std::int32_t> nodeIdOf(const BrokerConfig& config) {
@@ -125,8 +124,8 @@ bool namesDirectory(const BrokerConfig& config) {
   return config.isSet("log.dirs") || config.isSet("log.dir") || !config.text("metadata.log.dir").empty();
 }
 
-tl::unexpected<Error> missingDirectory(std::string_view file) {
-  return fail(ErrorCode::InvalidConfig, fmt::format("{} names no data directory: add log.dirs=DIRECTORY", file));
+std::unexpected<Error> missingDirectory(std::string_view file) {
+  return fail(ErrorCode::InvalidConfig, formatted("{} names no data directory: add log.dirs=DIRECTORY", file));
 }
 
 Result<std::vector<Listener>> parseListeners(const BrokerConfig& config, BrokerKey key) {
@@ -139,7 +138,7 @@ Result<std::vector<Listener>> parseListeners(const BrokerConfig& config, BrokerK
     if (!address || name.empty() || !isHost(name))
       return invalidValue(entry, key, "a listener must have the form NAME://host:port, with a port from 0 to 65535");
     if (std::any_of(listeners.begin(), listeners.end(), [&](const Listener& other) { return other.name == name; }))
-      return invalidValue(config.text(key), key, fmt::format("the name {} appears twice", name));
+      return invalidValue(config.text(key), key, formatted("the name {} appears twice", name));
     listeners.push_back({name, *address});
   }
   return listeners;
@@ -204,11 +203,10 @@ Result<std::string> protocolOf(const BrokerConfig& config, const std::string& li
     if (name == listener) found = protocol;
   }
   if (!found.empty()) return found;
-  return fail(
-      ErrorCode::InvalidConfig,
-      fmt::format("listener {0} has no entry in listener.security.protocol.map, which must list every listener: "
-                  "add {0}:PLAINTEXT or {0}:SSL",
-                  listener));
+  return fail(ErrorCode::InvalidConfig,
+              formatted("listener {0} has no entry in listener.security.protocol.map, which must list every listener: "
+                        "add {0}:PLAINTEXT or {0}:SSL",
+                        listener));
 }
 
 std::vector<std::string> mechanismsOf(const BrokerConfig& config, const std::string& listener) {
@@ -234,16 +232,16 @@ Result<std::vector<Voter>> votersOf(const BrokerConfig& config) {
   if (isController(config)) {
     if (isVoter || voters.empty()) return voters;
     return invalidValue(config.text(kVoters), kVoters,
-                        fmt::format("node {} is a controller and must be in the list", id));
+                        formatted("node {} is a controller and must be in the list", id));
   }
   if (isVoter)
     return invalidValue(config.text(kVoters), kVoters,
-                        fmt::format("node {} has only the broker role: give it a node.id that is not in the list", id));
+                        formatted("node {} has only the broker role: give it a node.id that is not in the list", id));
   if (!voters.empty() || !config.list("controller.quorum.bootstrap.servers").empty()) return voters;
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("node {} has only the broker role: list all controllers in controller.quorum.voters, or some "
-                          "of them in controller.quorum.bootstrap.servers",
-                          id));
+              formatted("node {} has only the broker role: list all controllers in controller.quorum.voters, or some "
+                        "of them in controller.quorum.bootstrap.servers",
+                        id));
 }
 
 Result<std::vector<Address>> bootstrapServersOf(const BrokerConfig& config) {

@@ -43,7 +43,7 @@ struct Voter {
 /// Returns true if any key names a directory.
 [[nodiscard]] bool namesDirectory(const BrokerConfig& config);
 /// Returns the error for a file that names none. Its node would lose all records at a restart.
-[[nodiscard]] tl::unexpected<Error> missingDirectory(std::string_view file);
+[[nodiscard]] std::unexpected<Error> missingDirectory(std::string_view file);
 
 /// Parses `listeners` or `advertised.listeners`. Fails if an entry is malformed or a name appears twice.
 [[nodiscard]] Result<std::vector<Listener>> parseListeners(const BrokerConfig& config, BrokerKey key);
@@ -73,6 +73,6 @@ struct Voter {
 [[nodiscard]] bool namesOtherNodes(const BrokerConfig& config);
 
 /// Returns the error "Invalid value VALUE for configuration KEY: REASON".
-[[nodiscard]] tl::unexpected<Error> invalidValue(std::string_view value, BrokerKey key, std::string_view reason);
+[[nodiscard]] std::unexpected<Error> invalidValue(std::string_view value, BrokerKey key, std::string_view reason);
 
 }  // namespace klamm::broker::config

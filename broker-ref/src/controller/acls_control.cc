@@ -1,7 +1,6 @@
 #include "controller/acls_control.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "image/features.h"
 #include "protocol/records/remove_access_control_entry_record.h"
@@ -38,13 +37,13 @@ constexpr int kRepeats = 10;
     return fail(ErrorCode::UnsupportedVersion,
                 "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.");
   if (Subnet::parse(host)) return {};
-  return fail(ErrorCode::InvalidRequest, fmt::format("Invalid CIDR notation '{}'", shortened(host)));
+  return fail(ErrorCode::InvalidRequest, formatted("Invalid CIDR notation '{}'", shortened(host)));
 }
 
 [[nodiscard]] Status checkAcl(const image::Acl& acl, const image::ClusterImage& image) {
   const auto invalid = [](std::string reason) { return fail(ErrorCode::InvalidRequest, std::move(reason)); };
   if (acl.type == ResourceType::Cluster && acl.name != image::kClusterName)
-    return invalid(fmt::format("The only valid name for the CLUSTER resource is {}", image::kClusterName));
+    return invalid(formatted("The only valid name for the CLUSTER resource is {}", image::kClusterName));
   if (acl.name.empty()) return invalid("Invalid empty resource name");
   if (!isKnown(acl.type)) return invalid("Invalid resourceType UNKNOWN");
   if (!isKnown(acl.pattern)) return invalid("Invalid patternType UNKNOWN");
@@ -52,9 +51,9 @@ constexpr int kRepeats = 10;
   if (!isKnown(acl.permission)) return invalid("Invalid permissionType UNKNOWN");
   if (acl.principal.find(':') == std::string::npos) {
     return invalid(
-        fmt::format("Could not parse principal from `{}` (no colon is present separating the principal type from the "
-                    "principal name)",
-                    shortened(acl.principal)));
+        formatted("Could not parse principal from `{}` (no colon is present separating the principal type from the "
+                  "principal name)",
+                  shortened(acl.principal)));
   }
   return checkAclHost(acl.host, image);
 }
@@ -97,7 +96,7 @@ bool AclCreation::step() {
   auto& result = results.emplace_back();
   setError(result, status ? Error() : status.error());
   if (created_.size() <= kMaxAclsPerRequest) return true;
-  rejectAll({ErrorCode::PolicyViolation, fmt::format("One request may create at most {} ACLs.", kMaxAclsPerRequest)});
+  rejectAll({ErrorCode::PolicyViolation, formatted("One request may create at most {} ACLs.", kMaxAclsPerRequest)});
   return false;
 }
 
@@ -148,7 +147,7 @@ Status AclDeletion::remove(const image::AclFilter& filter, std::vector<MatchingA
     }
     if (deleted_.size() > kMaxAclsPerRequest) {
       return fail(ErrorCode::PolicyViolation,
-                  fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclsPerRequest));
+                  formatted("Cannot remove more than {} acls in a single delete operation.", kMaxAclsPerRequest));
     }
     KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, /*version=*/0));
     listed.push_back(matchOf(*acl));

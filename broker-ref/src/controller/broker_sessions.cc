@@ -1,11 +1,10 @@
 #include "controller/broker_sessions.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -52,7 +51,7 @@ std::vector<BrokerSessions::Fencing> BrokerSessions::takeDue(const image::Cluste
     KLAMM_CHECK(!session.hasBeenDue || !session.whyEnded.empty());  // only ended sessions are fenced
     if (now < session.deadline) continue;
     if (session.whyEnded.empty())
-      session.whyEnded = fmt::format("it has sent no heartbeat for {} ms", std::chrono::ceil<Millis>(timeout_).count());
+      session.whyEnded = formatted("it has sent no heartbeat for {} ms", std::chrono::ceil<Millis>(timeout_).count());
     session.deadline = now + kFencingRetry;
     due.push_back({.broker = broker,
                    .epoch = session.epoch,

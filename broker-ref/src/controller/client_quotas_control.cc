@@ -1,11 +1,9 @@
 #include "controller/client_quotas_control.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <cmath>
 #include <set>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "protocol/records/client_quota_record.h"
 #include "work/ip_address.h"
@@ -30,15 +28,15 @@ constexpr QuotaKey kQuotaKeys[] = {
     {.name = image::kConnectionCreationRate, .isForIp = true, .integerType = "an INT", .max = INT32_MAX},
 };
 
-[[nodiscard]] tl::unexpected<Error> invalidQuota(std::string message) {
+[[nodiscard]] std::unexpected<Error> invalidQuota(std::string message) {
   return fail(ErrorCode::InvalidRequest, std::move(message));
 }
 
-[[nodiscard]] tl::unexpected<Error> duplicateEntity(const image::QuotaEntity& entity) {
+[[nodiscard]] std::unexpected<Error> duplicateEntity(const image::QuotaEntity& entity) {
   std::vector<std::string> parts;
   for (const auto& [type, name] : entity) parts.push_back(type + "=" + name.value_or("null"));
-  const std::string entries = shortened(fmt::format("{}", fmt::join(parts, ", ")), 1000);
-  return invalidQuota(fmt::format("Ignoring duplicate entity ClientQuotaEntity(entries={{{}}})", entries));
+  const std::string entries = shortened(joinedWith(parts, ", "), 1000);
+  return invalidQuota(formatted("Ignoring duplicate entity ClientQuotaEntity(entries={{{}}})", entries));
 }
 
 /// Returns the name of an ip entity unless it is a numeric address or the default.
@@ -51,7 +49,7 @@ constexpr QuotaKey kQuotaKeys[] = {
   if (entity.empty()) return invalidQuota("Invalid empty client quota entity");
   for (const auto& [type, name] : entity) {
     if (!image::isQuotaEntityType(type)) return invalidQuota("Unhandled client quota entity type: " + shortened(type));
-    if (name && name->empty()) return invalidQuota(fmt::format("Empty {} not supported", type));
+    if (name && name->empty()) return invalidQuota(formatted("Empty {} not supported", type));
   }
   if (entity.size() > 1 && entity.contains(image::kIpEntity))
     return invalidQuota("Invalid quota entity combination, IP entity should not be combined with User or ClientId");
@@ -65,11 +63,11 @@ constexpr QuotaKey kQuotaKeys[] = {
     return quota.name == key && quota.isForIp == isForIp;
   });
   if (known == std::end(kQuotaKeys)) return invalidQuota("Invalid configuration key " + shortened(key));
-  if (!std::isfinite(value)) return invalidQuota(fmt::format("Quota {} must be a finite number", key));
-  if (value <= 0) return invalidQuota(fmt::format("Quota {} must be greater than 0", key));
+  if (!std::isfinite(value)) return invalidQuota(formatted("Quota {} must be a finite number", key));
+  if (value <= 0) return invalidQuota(formatted("Quota {} must be greater than 0", key));
   if (known->integerType.empty()) return {};
   if (value > known->max)
-    return invalidQuota(fmt::format("Proposed value for {} is too large for {}.", key, known->integerType));
+    return invalidQuota(formatted("Proposed value for {} is too large for {}.", key, known->integerType));
   if (value - std::floor(value) > 1e-6) return invalidQuota(key + " cannot be a fractional value.");
   return {};
 }
@@ -130,7 +128,7 @@ void ClientQuotaChange::alter(const Request::EntryData& entry) {
   const auto [known, isNew] = results_.try_emplace(image::quotaEntityOf(entry.entity), results.size());
   const auto& [entity, place] = *known;
   if (!isNew) {
-    setError(results[place], duplicateEntity(entity).value());
+    setError(results[place], duplicateEntity(entity).error());
     return;
   }
   auto& result = results.emplace_back();

@@ -1,14 +1,12 @@
 #include "controller/configs_control.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <charconv>
 #include <set>
 #include <type_traits>
 
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "config/file_check.h"
@@ -40,24 +38,24 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
                                        std::string_view value) {
   if (config::isStoreKey(name) && !config::isReloadableKey(name)) {
     return fail(ErrorCode::InvalidRequest,
-                fmt::format("These security configs can be dynamically updated only per-listener using the listener "
-                            "prefix: [{}]",
-                            name));
+                formatted("These security configs can be dynamically updated only per-listener using the listener "
+                          "prefix: [{}]",
+                          name));
   }
   if (config::isSecurityKey(name)) {
     return fail(ErrorCode::InvalidRequest,
-                fmt::format("Cannot update these configs dynamically: [{}]. This broker reads security settings only "
-                            "from its properties file.",
-                            shortened(name)));
+                formatted("Cannot update these configs dynamically: [{}]. This broker reads security settings only "
+                          "from its properties file.",
+                          shortened(name)));
   }
   const config::ConfigRow* row = config::findAnyBrokerRow(name);
   if (row != nullptr && row->name == name && row->update == config::Update::ReadOnly) {
-    return fail(ErrorCode::InvalidRequest, fmt::format("Cannot update these configs dynamically: [{}]", name));
+    return fail(ErrorCode::InvalidRequest, formatted("Cannot update these configs dynamically: [{}]", name));
   }
   if (row != nullptr && row->update == config::Update::PerBroker && resource.name.empty()) {
     return fail(
         ErrorCode::InvalidRequest,
-        fmt::format("Cannot update these configs at default cluster level, broker id must be specified: [{}]", name));
+        formatted("Cannot update these configs at default cluster level, broker id must be specified: [{}]", name));
   }
   const Status valid = config::checkBrokerValue(name, value);
   return valid ? checkLength(value) : fail(ErrorCode::InvalidRequest, valid.error().context());
@@ -75,7 +73,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
       if (error != std::errc{} || end != resource.name.data() + resource.name.size() || id < 0 ||
           resource.name.size() > kMaxTopicName) {  // each record would repeat the leading zeros
         return fail(ErrorCode::InvalidRequest,
-                    fmt::format("Unable to parse broker name as a base 10 number: {}", resource.name));
+                    formatted("Unable to parse broker name as a base 10 number: {}", resource.name));
       }
       return {};
     }
@@ -83,8 +81,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
       if (resource.name.empty()) return fail(ErrorCode::InvalidRequest, "Default group resources are not allowed.");
       return {};
     default:
-      return fail(ErrorCode::InvalidRequest,
-                  fmt::format("Unexpected resource type {}", static_cast<int>(resource.type)));
+      return fail(ErrorCode::InvalidRequest, formatted("Unexpected resource type {}", static_cast<int>(resource.type)));
   }
 }
 
@@ -105,7 +102,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
   if (resource.type != image::ConfigResourceType::Topic) return {};
   KLAMM_TRY(checkTopicConfigsTogether(context, after));
   if (context.image.topic(resource.name) != nullptr) return {};
-  return fail(ErrorCode::UnknownTopicOrPartition, fmt::format("The topic '{}' does not exist.", resource.name));
+  return fail(ErrorCode::UnknownTopicOrPartition, formatted("The topic '{}' does not exist.", resource.name));
 }
 
 /// Adds the records that turn `before` into `after`.
@@ -138,7 +135,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
   std::set<std::string_view> known(held.begin(), held.end());
   for (const std::string& item : more)
     if (known.insert(item).second) items.push_back(item);
-  return fmt::to_string(fmt::join(items, ","));
+  return joinedWith(items, ",");
 }
 
 /// Returns `held`, minus the first occurrence of each item in `less`.
@@ -151,7 +148,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
     else
       items.push_back(item);
   }
-  return fmt::to_string(fmt::join(items, ","));
+  return joinedWith(items, ",");
 }
 
 /// Append and subtract start from the effective value, whatever its source.
@@ -162,8 +159,8 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
   const config::ConfigRow* row = ofTopic ? config::findTopicRow(name) : config::findBrokerRow(name);
   const bool ofGroup = resource.type == image::ConfigResourceType::Group;  // Kafka refuses even a group's lists
   if (ofGroup || row == nullptr || row->type != config::ConfigType::List) {
-    return fail(ErrorCode::InvalidConfig, fmt::format("Can't {} to key {} because its type is not LIST.",
-                                                      op == AlterOp::Append ? "APPEND" : "SUBTRACT", name));
+    return fail(ErrorCode::InvalidConfig, formatted("Can't {} to key {} because its type is not LIST.",
+                                                    op == AlterOp::Append ? "APPEND" : "SUBTRACT", name));
   }
   const auto found = own.find(name);
   auto inherited = (ofTopic ? view.topicConfig(*row, {}) : view.brokerConfig(name)).synonyms;
@@ -194,7 +191,7 @@ template <class Resource>
     if (!ops.emplace(change.name, op).second)
       return fail(ErrorCode::InvalidRequest, "Error due to duplicate config keys");
     if (op < AlterOp::Set || op > AlterOp::Subtract)
-      return fail(ErrorCode::InvalidRequest, fmt::format("Unknown operation type {}", static_cast<int>(op)));
+      return fail(ErrorCode::InvalidRequest, formatted("Unknown operation type {}", static_cast<int>(op)));
     if (op != AlterOp::Delete && !change.value)
       return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + change.name);
   }
@@ -270,7 +267,7 @@ constexpr std::size_t kMaxListLength = 800;
 
 Status checkTopicConfig(std::string_view name, std::string_view value) {
   const config::ConfigRow* row = config::findTopicRow(name);
-  if (row == nullptr) return fail(ErrorCode::InvalidConfig, fmt::format("Unknown topic config name: {}", name));
+  if (row == nullptr) return fail(ErrorCode::InvalidConfig, formatted("Unknown topic config name: {}", name));
   KLAMM_TRY(checkLength(value));
   return config::checkValue(*row, value);
 }
@@ -281,8 +278,8 @@ Status checkTopicConfigsTogether(const ControlContext& context, const image::Con
   const std::int64_t maxLag = view.topicNumber("max.compaction.lag.ms", own);
   if (minLag > maxLag && (own.contains("min.compaction.lag.ms") || own.contains("max.compaction.lag.ms"))) {
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
-                            minLag, maxLag));
+                formatted("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
+                          minLag, maxLag));
   }
   if (view.topicText("remote.storage.enable", own) == "true") {
     return fail(
@@ -328,7 +325,7 @@ void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resour
     ignored.push_back(isBroker ? shortened(key) : key + "=" + shortened(value));  // a plugin's value may be a secret
   }
   if (ignored.empty()) return;
-  const std::string list = shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength);
+  const std::string list = shortened(joinedWith(ignored, ", "), kMaxListLength);
   if (resource.type == image::ConfigResourceType::Group) {
     log.warn("group {}: these settings have no effect yet: {}", shortened(resource.name), list);
     return;
@@ -350,7 +347,7 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
   }
   if (!ignored.empty())
     log.warn("these settings in the cluster's metadata have no effect: {}",
-             shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength));
+             shortened(joinedWith(ignored, ", "), kMaxListLength));
   warnAboutIgnoredQuotas(log, image);
   if (!image.foreignRecords().empty())
     log.warn("the cluster's metadata has records such as delegation tokens: they are kept, but not enforced");
@@ -373,11 +370,11 @@ Status checkStoredSecurity(const image::ClusterImage& image, const config::Broke
   for (const auto& [key, value] : storedBrokerConfigs(image, nodeId)) {
     if (!config::isSecurityKey(key) || file.contains(key, value) || file.contains(key, "")) continue;
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("the cluster's metadata sets {} for node {}, but this broker reads security settings only "
-                            "from its properties file: set {}",
-                            shortened(key), nodeId,
-                            config::isUnsupportedProtection(key) ? "an empty value there, to run without it"
-                                                                 : "the same value there"));
+                formatted("the cluster's metadata sets {} for node {}, but this broker reads security settings only "
+                          "from its properties file: set {}",
+                          shortened(key), nodeId,
+                          config::isUnsupportedProtection(key) ? "an empty value there, to run without it"
+                                                               : "the same value there"));
   }
   return {};
 }

@@ -1,8 +1,8 @@
 #include "controller/control.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+
+#include "base/format.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -18,12 +18,12 @@ Status checkTopicName(std::string_view name) {
     return fail(ErrorCode::InvalidTopicException, "Topic name is invalid: " + std::move(reason));
   };
   if (name.empty()) return bad("the empty string is not allowed");
-  if (name == "." || name == "..") return bad(fmt::format("'{}' is not allowed", name));
+  if (name == "." || name == "..") return bad(formatted("'{}' is not allowed", name));
   if (name.size() > kMaxTopicName)
-    return bad(fmt::format("the length of '{}' is longer than the max allowed length {}", name, kMaxTopicName));
+    return bad(formatted("the length of '{}' is longer than the max allowed length {}", name, kMaxTopicName));
   if (!std::all_of(name.begin(), name.end(), isLegal)) {
     return bad(
-        fmt::format("'{}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", name));
+        formatted("'{}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", name));
   }
   return {};
 }

@@ -1,12 +1,11 @@
 #include "controller/features_control.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "controller/partition_change.h"
 #include "image/features.h"
@@ -61,15 +60,15 @@ constexpr std::int16_t kReversibleLevel = 31;
 
 // Tools print these messages, so they match Apache Kafka's wording.
 [[nodiscard]] Status reject(const FeatureUpdateKey& wanted, std::string_view reason) {
-  return fail(ErrorCode::InvalidUpdateVersion, fmt::format("Invalid update version {} for feature {}. {}",
-                                                           wanted.maxVersionLevel, shortened(wanted.feature), reason));
+  return fail(ErrorCode::InvalidUpdateVersion, formatted("Invalid update version {} for feature {}. {}",
+                                                         wanted.maxVersionLevel, shortened(wanted.feature), reason));
 }
 
 [[nodiscard]] Status checkRange(const FeatureUpdateKey& wanted, std::string_view kind, std::int32_t id,
                                 image::FeatureRange range) {
   if (wanted.maxVersionLevel >= range.min && wanted.maxVersionLevel <= range.max) return {};
-  if (range.max == 0) return reject(wanted, fmt::format("{} {} does not support this feature.", kind, id));
-  return reject(wanted, fmt::format("{} {} only supports versions {}-{}", kind, id, range.min, range.max));
+  if (range.max == 0) return reject(wanted, formatted("{} {} does not support this feature.", kind, id));
+  return reject(wanted, formatted("{} {} only supports versions {}-{}", kind, id, range.min, range.max));
 }
 
 [[nodiscard]] Status checkSupport(const ControlContext& context, const FeatureUpdateKey& wanted) {
@@ -84,8 +83,7 @@ constexpr std::int16_t kReversibleLevel = 31;
     if (id != context.brokerId) KLAMM_TRY(checkRange(wanted, "Controller", id, rangeIn(controller.features)));
   for (const raft::Voter& voter : context.quorum->voterSet().voters) {
     if (voter.id != context.brokerId && !context.image.controllers().contains(voter.id))
-      return reject(wanted,
-                    fmt::format("controller {} has not registered, and may not support this feature", voter.id));
+      return reject(wanted, formatted("controller {} has not registered, and may not support this feature", voter.id));
   }
   return {};
 }
@@ -104,10 +102,10 @@ constexpr std::int16_t kReversibleLevel = 31;
   if (wanted.feature != image::kMetadataVersion || present == kReversibleLevel) return {};
   return fail(
       ErrorCode::InvalidUpdateVersion,
-      fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", present, level,
-                  wanted.upgradeType == kUnsafeDowngrade
-                      ? "Unsafe metadata downgrade is not supported in this version."
-                      : "Refusing to perform the requested downgrade because it might delete metadata information."));
+      formatted("Unsupported metadata.version downgrade from {} to {}. {}", present, level,
+                wanted.upgradeType == kUnsafeDowngrade
+                    ? "Unsafe metadata downgrade is not supported in this version."
+                    : "Refusing to perform the requested downgrade because it might delete metadata information."));
 }
 
 }  // namespace

@@ -1,13 +1,12 @@
 #include "controller/placement.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
+
+#include "base/format.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -41,10 +40,10 @@ Result<std::vector<std::vector<std::int32_t>>> placeReplicas(const image::Cluste
   const auto wanted = static_cast<std::size_t>(replicationFactor);
   if (wanted > image.brokers().size()) {
     return fail(ErrorCode::InvalidReplicationFactor,
-                fmt::format("Unable to replicate the partition {} time(s): The target replication factor of {} cannot "
-                            "be reached because only {} "
-                            "broker(s) are registered or some brokers have all their log directories cordoned.",
-                            wanted, wanted, image.brokers().size()));
+                formatted("Unable to replicate the partition {} time(s): The target replication factor of {} cannot "
+                          "be reached because only {} "
+                          "broker(s) are registered or some brokers have all their log directories cordoned.",
+                          wanted, wanted, image.brokers().size()));
   }
   if (brokers.empty()) return fail(ErrorCode::InvalidReplicationFactor, "All brokers are currently fenced.");
   std::vector<std::vector<std::int32_t>> placed;
@@ -66,13 +65,13 @@ Status checkReplicaList(const image::ClusterImage& image, const std::vector<std:
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     if (image.broker(replicas[i]) == nullptr) {
       return fail(ErrorCode::InvalidReplicaAssignment,
-                  fmt::format("The manual partition assignment includes broker {}, but no such broker is registered.",
-                              replicas[i]));
+                  formatted("The manual partition assignment includes broker {}, but no such broker is registered.",
+                            replicas[i]));
     }
     if (std::find(replicas.begin(), replicas.begin() + static_cast<std::ptrdiff_t>(i), replicas[i]) !=
         replicas.begin() + static_cast<std::ptrdiff_t>(i)) {
       return fail(ErrorCode::InvalidReplicaAssignment,
-                  fmt::format("The manual partition assignment includes the broker {} more than once.", replicas[i]));
+                  formatted("The manual partition assignment includes the broker {} more than once.", replicas[i]));
     }
   }
   return {};

@@ -1,8 +1,8 @@
 #include "controller/reassignment.h"
 
-#include <fmt/format.h>
-
 #include <utility>
+
+#include "base/format.h"
 
 namespace klamm::broker::controller {
 
@@ -36,7 +36,7 @@ Status Reassignment::checkTarget(const image::PartitionImage& partition,
   const std::size_t factor = partition.replicas.size() - partition.removingReplicas.size();
   if (request_.allowReplicationFactorChange || factor == target.size()) return {};
   return fail(ErrorCode::InvalidReplicationFactor,
-              fmt::format("The replication factor is changed from {} to {}", factor, target.size()));
+              formatted("The replication factor is changed from {} to {}", factor, target.size()));
 }
 
 Status Reassignment::change(const std::string& topicName, const Request::ReassignablePartition& requested) {

@@ -1,7 +1,5 @@
 #include "controller/registration.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -9,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "controller/broker_sessions.h"
 #include "controller/partition_change.h"
 #include "image/features.h"
@@ -257,8 +256,7 @@ ControllerRemoval::ControllerRemoval(const ControlContext& context, const Reques
   else if (context.image.featureLevel(image::kMetadataVersion) < kFirstLevel)
     status = fail(ErrorCode::UnsupportedVersion, "unregistering a controller needs metadata.version 4.4-IV2");
   else if (!context.image.controllers().contains(id))
-    status =
-        fail(ErrorCode::ControllerIdNotRegistered, fmt::format("Controller ID {} is not currently registered.", id));
+    status = fail(ErrorCode::ControllerIdNotRegistered, formatted("Controller ID {} is not currently registered.", id));
   else
     status = outcome.records.add(record, /*version=*/0);
   setError(outcome.response, status ? Error() : status.error());

@@ -1,11 +1,10 @@
 #include "controller/topics_control.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <set>
 
+#include "base/format.h"
 #include "controller/configs_control.h"
 #include "controller/effective_config.h"
 #include "controller/placement.h"
@@ -31,15 +30,15 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 
 [[nodiscard]] Status checkNewName(const ControlContext& context, const std::string& name) {
   if (name == kMetadataTopic) {
-    return fail(ErrorCode::InvalidRequest, fmt::format("Creation of internal topic {} is prohibited.", kMetadataTopic));
+    return fail(ErrorCode::InvalidRequest, formatted("Creation of internal topic {} is prohibited.", kMetadataTopic));
   }
   KLAMM_TRY(checkTopicName(name));
   if (context.image.topic(name) != nullptr) {
-    return fail(ErrorCode::TopicAlreadyExists, fmt::format("Topic '{}' already exists.", name));
+    return fail(ErrorCode::TopicAlreadyExists, formatted("Topic '{}' already exists.", name));
   }
   if (const image::TopicImage* other = context.image.collidingTopic(name)) {
     return fail(ErrorCode::InvalidTopicException,
-                fmt::format("Topic '{}' collides with existing topic: {}", name, other->name));
+                formatted("Topic '{}' collides with existing topic: {}", name, other->name));
   }
   return {};
 }
@@ -58,9 +57,8 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
   std::map<std::int32_t, std::vector<std::int32_t>> byPartition;
   for (const auto& assignment : topic.assignments) {
     if (!byPartition.emplace(assignment.partitionIndex, assignment.brokerIds).second) {
-      return fail(
-          ErrorCode::InvalidReplicaAssignment,
-          fmt::format("Found multiple manual partition assignments for partition {}", assignment.partitionIndex));
+      return fail(ErrorCode::InvalidReplicaAssignment,
+                  formatted("Found multiple manual partition assignments for partition {}", assignment.partitionIndex));
     }
     KLAMM_TRY(checkReplicas(context.image, assignment.brokerIds));
   }
@@ -71,10 +69,10 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
     }
     if (!replicas.empty() && replicas.front().size() != brokers.size()) {
       return fail(ErrorCode::InvalidReplicaAssignment,
-                  fmt::format("The manual partition assignment includes a partition with {} replica(s), but this is "
-                              "not consistent with previous "
-                              "partitions, which have {} replica(s).",
-                              brokers.size(), replicas.front().size()));
+                  formatted("The manual partition assignment includes a partition with {} replica(s), but this is "
+                            "not consistent with previous "
+                            "partitions, which have {} replica(s).",
+                            brokers.size(), replicas.front().size()));
     }
     replicas.push_back(std::move(brokers));
   }
@@ -117,7 +115,7 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& ove
   image::ConfigMap overrides;
   for (const auto& config : topic.configs) {
     if (!config.value)
-      return fail(ErrorCode::InvalidConfig, fmt::format("Null value not supported for topic configs: {}", config.name));
+      return fail(ErrorCode::InvalidConfig, formatted("Null value not supported for topic configs: {}", config.name));
     overrides.insert_or_assign(config.name, *config.value);
   }
   for (const auto& [name, value] : overrides) KLAMM_TRY(checkTopicConfig(name, value));
@@ -256,11 +254,11 @@ using CreatePartitionsRequest = protocol::CreatePartitionsRequest;
                                              const image::TopicImage& topic) {
   const auto present = static_cast<std::int32_t>(topic.partitions.size());
   if (requested.count == present)
-    return fail(ErrorCode::InvalidPartitions, fmt::format("Topic already has {} partition(s).", present));
+    return fail(ErrorCode::InvalidPartitions, formatted("Topic already has {} partition(s).", present));
   if (requested.count < present) {
     return fail(ErrorCode::InvalidPartitions,
-                fmt::format("The topic {} currently has {} partition(s); {} would not be an increase.", topic.name,
-                            present, requested.count));
+                formatted("The topic {} currently has {} partition(s); {} would not be an increase.", topic.name,
+                          present, requested.count));
   }
   const std::int32_t additional = requested.count - present;
   if (additional > kMaxPartitionsPerRequest)
@@ -270,18 +268,18 @@ using CreatePartitionsRequest = protocol::CreatePartitionsRequest;
     return placeReplicas(context.image, additional, static_cast<std::int16_t>(factor), context.random.next());
   if (requested.assignments->size() != static_cast<std::size_t>(additional)) {
     return fail(ErrorCode::InvalidReplicaAssignment,
-                fmt::format("Attempted to add {} additional partition(s), but only {} assignment(s) were specified.",
-                            additional, requested.assignments->size()));
+                formatted("Attempted to add {} additional partition(s), but only {} assignment(s) were specified.",
+                          additional, requested.assignments->size()));
   }
   Replicas replicas;
   for (const auto& assignment : *requested.assignments) {
     KLAMM_TRY(checkReplicas(context.image, assignment.brokerIds));
     if (assignment.brokerIds.size() != factor) {
       return fail(ErrorCode::InvalidReplicaAssignment,
-                  fmt::format("The manual partition assignment includes a partition with {} replica(s), but this is "
-                              "not consistent with previous "
-                              "partitions, which have {} replica(s).",
-                              assignment.brokerIds.size(), factor));
+                  formatted("The manual partition assignment includes a partition with {} replica(s), but this is "
+                            "not consistent with previous "
+                            "partitions, which have {} replica(s).",
+                            assignment.brokerIds.size(), factor));
     }
     replicas.push_back(assignment.brokerIds);
   }
@@ -296,7 +294,7 @@ using CreatePartitionsRequest = protocol::CreatePartitionsRequest;
     return fail(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.");
   if (image::isInternalTopic(topic->name))
     return fail(ErrorCode::InvalidRequest,
-                fmt::format("Cannot add partitions to {}: coordinators would lose their stored state.", topic->name));
+                formatted("Cannot add partitions to {}: coordinators would lose their stored state.", topic->name));
   KLAMM_TRY_ASSIGN(const Replicas replicas, replicasToAdd(context, requested, *topic));
   KLAMM_TRY(chargeMutations(context, replicas.size()));
   const auto first = static_cast<std::int32_t>(topic->partitions.size());

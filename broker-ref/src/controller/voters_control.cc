@@ -1,9 +1,8 @@
 #include "controller/voters_control.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "base/format.h"
 #include "raft/quorum_core.h"
 
 namespace klamm::broker::controller {
@@ -29,7 +28,7 @@ VoterAddition::VoterAddition(const ControlContext& context, const Request& reque
   if (next && !context.image.controllers().contains(request.voterId))
     next =
         fail(ErrorCode::RequestTimedOut,
-             fmt::format("node {} has not registered as a controller: start it with that role first", request.voterId));
+             formatted("node {} has not registered as a controller: start it with that role first", request.voterId));
   setResult(*this, std::move(next));
 }
 

@@ -29,7 +29,7 @@ ReplicaPartitionWriter::~ReplicaPartitionWriter() {
 Result<Partition*> ReplicaPartitionWriter::find(std::int32_t partition) const {
   Partition* found = replicas_.find(TopicPartition{topic_, partition});
   if (found == nullptr)
-    return fail(ErrorCode::NotLeaderOrFollower, fmt::format("{}-{} has no replica here", topic_, partition));
+    return fail(ErrorCode::NotLeaderOrFollower, formatted("{}-{} has no replica here", topic_, partition));
   return found;
 }
 

@@ -147,7 +147,7 @@ Status ShardRuntime<Shard>::appendAll(const ShardResult& result, Moment now) {
     return {};
   };
   const auto tooLarge = [limit] {
-    return fail(ErrorCode::MessageTooLarge, fmt::format("the batch exceeds {} bytes", limit));
+    return fail(ErrorCode::MessageTooLarge, formatted("the batch exceeds {} bytes", limit));
   };
   for (const Record& record : result.records) {
     if (minimumBytes(record) > limit) return tooLarge();
@@ -281,9 +281,9 @@ template <class Shard>
 Status ShardRuntime<Shard>::replayBatch(const record::RecordBatchView& batch) {
   if (const Status crc = batch.checkCrc(); !crc) {
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("the batch at offset {} is corrupt ({}). Nothing was changed: restore the partition from a "
-                            "backup and restart. Until then its {} are unavailable",
-                            batch.header().baseOffset, crc.error().context(), Shard::kContents));
+                formatted("the batch at offset {} is corrupt ({}). Nothing was changed: restore the partition from a "
+                          "backup and restart. Until then its {} are unavailable",
+                          batch.header().baseOffset, crc.error().context(), Shard::kContents));
   }
   if (const auto marker = log::TransactionMarker::of(batch)) shard_.replayMarker(marker->producerId, marker->isCommit);
   if (batch.header().isControl()) return {};

@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <klamm/broker/embedded.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
@@ -16,6 +14,7 @@
 
 #include "async_log.h"
 #include "authentication/local_security.h"
+#include "base/format.h"
 #include "base/logging.h"
 #include "base/process.h"
 #include "base/text.h"
@@ -114,7 +113,7 @@ namespace {
 /// A restart keeps the port that was chosen for a single listener.
 [[nodiscard]] std::string withPort(const std::string& listeners, std::uint16_t port) {
   if (!listeners.ends_with(":0") || listeners.find(',') != std::string::npos) return listeners;
-  return fmt::format("{}:{}", listeners.substr(0, listeners.size() - 2), port);
+  return formatted("{}:{}", listeners.substr(0, listeners.size() - 2), port);
 }
 
 /// Resolves "..", because the working directory may be removed. Keeps later links, which may be switched to new keys.
@@ -129,7 +128,7 @@ namespace {
 [[nodiscard]] std::string absoluteDirectory(const std::string& directory) {
   std::string path = absolutePath(directory);
   if (path.find(',') != std::string::npos)  // log.dirs would split it in two
-    throwError(Error(ErrorCode::InvalidConfig, fmt::format("cannot keep data in {}: the path contains a comma", path)));
+    throwError(Error(ErrorCode::InvalidConfig, formatted("cannot keep data in {}: the path contains a comma", path)));
   return path;
 }
 
@@ -140,7 +139,7 @@ void makePathsAbsolute(EmbeddedOptions& options) {
   if (!expanded) throwError(expanded.error());
   std::vector<std::string> paths = expanded->list("log.dirs");
   for (std::string& path : paths) path = absoluteDirectory(path);
-  if (paths != expanded->list("log.dirs")) options.config["log.dirs"] = fmt::format("{}", fmt::join(paths, ","));
+  if (paths != expanded->list("log.dirs")) options.config["log.dirs"] = joinedWith(paths, ",");
   const std::string metadata = absolutePath(expanded->text("metadata.log.dir"));
   if (metadata != expanded->text("metadata.log.dir")) options.config["metadata.log.dir"] = metadata;
   for (auto& [key, value] : options.config) {
@@ -154,8 +153,7 @@ void makePathsAbsolute(EmbeddedOptions& options) {
   const auto base = std::filesystem::temp_directory_path(error);
   std::string name = absoluteDirectory((error ? std::filesystem::path("/tmp") : base) / "klamm-XXXXXX");
   if (::mkdtemp(name.data()) == nullptr)
-    throwError(
-        Error(ErrorCode::IoFailed, fmt::format("cannot create a temporary directory from the template {}", name)));
+    throwError(Error(ErrorCode::IoFailed, formatted("cannot create a temporary directory from the template {}", name)));
   return name;
 }
 
@@ -240,7 +238,7 @@ class Embedded::State::Control final : public faults::Nodes {
   Status pause(Slot slot) override {
     const MutexLock lock(cluster_.mutex);
     if (!node(slot).isRunning() || node(slot).broker->pause(kTimeout)) return {};
-    return fail(ErrorCode::RequestTimedOut, fmt::format("node {} did not pause in time", slot));
+    return fail(ErrorCode::RequestTimedOut, formatted("node {} did not pause in time", slot));
   }
 
   void resume(Slot slot) override {
@@ -273,7 +271,7 @@ void Embedded::State::setUpNodes() {
   }
   std::vector<std::string> directories;
   for (int id = 1; id <= options.nodes; ++id) {
-    directories.push_back(fmt::format("{}/node-{}", directory, id));
+    directories.push_back(formatted("{}/node-{}", directory, id));
     nodes.push_back(
         {.id = id, .port = holdFreePort(), .controllerPort = holdFreePort(), .directory = directories.back()});
   }
@@ -292,18 +290,18 @@ void Embedded::State::setUpFaults() {
 std::string Embedded::State::voters() const {
   std::string voters;
   for (const Node& node : nodes)
-    voters += fmt::format("{}{}@127.0.0.1:{}", voters.empty() ? "" : ",", node.id, node.controllerPort);
+    voters += formatted("{}{}@127.0.0.1:{}", voters.empty() ? "" : ",", node.id, node.controllerPort);
   return voters;
 }
 
 config::BrokerConfig::Entries Embedded::State::settingsOf(const Node& node) const {
-  const std::string client = fmt::format("{}://localhost:{}", security.protocol(), node.port);
+  const std::string client = formatted("{}://localhost:{}", security.protocol(), node.port);
   config::BrokerConfig::Entries entries{{"listeners", client}, {"log.dirs", node.directory}};
-  std::string advertised = fmt::format("{}://:{}", security.protocol(), node.port);
+  std::string advertised = formatted("{}://:{}", security.protocol(), node.port);
   if (isCluster()) {
     entries = config::localClusterSettings(node.id, static_cast<int>(nodes.size()), node.directory);
-    entries.emplace_back("listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort));
-    advertised += fmt::format(",CONTROLLER://:{}", node.controllerPort);
+    entries.emplace_back("listeners", formatted("{},CONTROLLER://localhost:{}", client, node.controllerPort));
+    advertised += formatted(",CONTROLLER://:{}", node.controllerPort);
   }
   // Without hosts, the node advertises its IP address, which agrees with bootstrapServers() and needs no lookup.
   if (!options.config.contains("listeners")) entries.emplace_back("advertised.listeners", advertised);
@@ -375,8 +373,8 @@ void Embedded::State::waitUntilLive(const std::vector<Node*>& started) {
     while (!node->broker->waitUntilLive(std::chrono::seconds(1)) && !node->broker->hasFailed()) {
       if (systemClock().now() < until) continue;
       throwError(Error(ErrorCode::RequestTimedOut,
-                       fmt::format("node {} found no controller within {} s: set EmbeddedOptions::log to see why",
-                                   node->id, kWaitLimit.count())));
+                       formatted("node {} found no controller within {} s: set EmbeddedOptions::log to see why",
+                                 node->id, kWaitLimit.count())));
     }
   }
 }
@@ -414,15 +412,14 @@ Embedded Embedded::start(EmbeddedOptions options) try {
   const bool hasOnePort =
       options.port != 0 || options.config.contains("listeners") || options.config.contains("controller.quorum.voters");
   if (options.nodes < 1 || options.nodes > kMaxNodes || (options.nodes > 1 && hasOnePort)) {
-    throwError(Error(
-        ErrorCode::InvalidConfig,
-        hasOnePort && options.nodes > 1
-            ? "port, listeners and controller.quorum.voters cannot be set for more than one node"
-            : fmt::format("cannot start a cluster of {} nodes: nodes must be 1 to {}", options.nodes, kMaxNodes)));
+    throwError(
+        Error(ErrorCode::InvalidConfig,
+              hasOnePort && options.nodes > 1
+                  ? "port, listeners and controller.quorum.voters cannot be set for more than one node"
+                  : formatted("cannot start a cluster of {} nodes: nodes must be 1 to {}", options.nodes, kMaxNodes)));
   }
   makePathsAbsolute(options);
-  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  std::unique_ptr<State> state(::new State());
+  auto state = std::make_unique<State>();
   state->security = securityOf(options);
   state->options = std::move(options);
   if (state->options.log) {
@@ -441,14 +438,14 @@ Embedded Embedded::start(EmbeddedOptions options) try {
   }
   return Embedded(std::move(state));
 } catch (const std::system_error& error) {  // no thread, or no working directory
-  throwError(Error(ErrorCode::IoFailed, fmt::format("cannot start the broker: {}", error.what())));
+  throwError(Error(ErrorCode::IoFailed, formatted("cannot start the broker: {}", error.what())));
 }
 
 std::string Embedded::bootstrapServers() const {
   const MutexLock lock(state_->mutex);
   std::string servers;
   for (const State::Node& node : state_->nodes)
-    servers += fmt::format("{}127.0.0.1:{}", servers.empty() ? "" : ",", node.port);
+    servers += formatted("{}127.0.0.1:{}", servers.empty() ? "" : ",", node.port);
   return servers;
 }
 std::map<std::string, std::string> Embedded::clientProperties(const std::string& user) const {
@@ -500,11 +497,9 @@ void Embedded::restart() {
   state_->run();
 }
 
-Error Embedded::execute(std::string_view commands, std::string& output) {
+Result<std::string> Embedded::execute(std::string_view commands) {
   state_->checkProcess();
-  const auto result = state_->injector->run(commands);
-  output = result.value_or("");
-  return result ? Error() : result.error();
+  return state_->injector->run(commands);
 }
 
 }  // namespace klamm::broker

@@ -1,7 +1,6 @@
 // The methods of Embedded that use clients. Each call makes its own, so that it never starts from stale metadata.
 // They have their own file, so that a program that only starts a broker does not link the clients.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 #include <klamm/broker/embedded.h>
 #include <klamm/consumer.h>
@@ -10,6 +9,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/format.h"
 #include "base/time_limit.h"
 #include "faults/fault_table.h"
 
@@ -24,7 +24,6 @@ constexpr Millis kRetryInterval{10};
 class TestKitCall {
  public:
   TestKitCall(Config config, Millis timeout) : config_(std::move(config)), timeout_(withinLimit(timeout)) {
-    throwIfError(checkTimeout(timeout));
     config_.set("client.id", std::string(faults::kInjectorClientId));
     config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
     config_.set("request.timeout.ms", "2000");  // moves on from a paused node
@@ -45,7 +44,7 @@ class TestKitCall {
   /// Throws TimeoutException after the deadline.
   void check(std::string_view state) const {
     if (systemClock().now() < end_) return;
-    throwError(Error(ErrorCode::RequestTimedOut, fmt::format("{} (waited {} ms)", state, timeout_.count())));
+    throwError(Error(ErrorCode::RequestTimedOut, formatted("{} (waited {} ms)", state, timeout_.count())));
   }
 
   /// Returns the high watermarks of a topic, waiting until it exists.
@@ -56,7 +55,7 @@ class TestKitCall {
       for (const PartitionInfo& info : consumer.partitionsFor(topic, left()))
         partitions.push_back({topic, info.partition});
       if (!partitions.empty()) return consumer.endOffsets(partitions, left());
-      check(fmt::format("topic {} does not exist", topic));
+      check(formatted("topic {} does not exist", topic));
       std::this_thread::sleep_for(kRetryInterval);
     }
   }
@@ -119,7 +118,7 @@ void Embedded::createTopic(const std::string& topic, const TopicOptions& options
 }
 
 void Embedded::createShareGroup(const std::string& group, const std::vector<std::string>& topics,
-                                Millis timeout) const {
+                                Timeout timeout) const {
   const TestKitCall call(clientConfig(), timeout);
   TopicPartitions partitions;
   for (const std::string& topic : topics) {
@@ -159,8 +158,8 @@ std::vector<StoredRecord> Embedded::records(const std::string& topic, const Read
   while (true) {
     ends.erase(ends.begin(), std::ranges::find_if(ends, isUnread));
     if (ends.empty() && found.size() >= options.atLeast) break;
-    call.check(ends.empty() ? fmt::format("topic {} has {} of {} records", topic, found.size(), options.atLeast)
-                            : fmt::format("cannot read topic {} to its end: a transaction may be open", topic));
+    call.check(ends.empty() ? formatted("topic {} has {} of {} records", topic, found.size(), options.atLeast)
+                            : formatted("cannot read topic {} to its end: a transaction may be open", topic));
     for (const auto& record : consumer.poll(kRetryInterval)) found.push_back(copyOf(record));
   }
   std::stable_sort(found.begin(), found.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -174,7 +173,7 @@ Values Embedded::values(const std::string& topic, const ReadOptions& options) co
 }
 
 std::int64_t Embedded::awaitCommitted(const std::string& group, const std::string& topic, int partition,
-                                      std::int64_t offset, Millis timeout) const {
+                                      std::int64_t offset, Timeout timeout) const {
   const TestKitCall call(clientConfig(), timeout);
   Admin admin(call.config());
   while (true) {
@@ -182,14 +181,14 @@ std::int64_t Embedded::awaitCommitted(const std::string& group, const std::strin
         admin.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()}).values.at(group).get();
     const auto found = offsets.find({topic, partition});
     if (found != offsets.end() && found->second.offset >= offset) return found->second.offset;
-    call.check(fmt::format("group {} has committed {} for {}-{}, not {}", group,
-                           found == offsets.end() ? "nothing" : std::to_string(found->second.offset), topic, partition,
-                           offset));
+    call.check(formatted("group {} has committed {} for {}-{}, not {}", group,
+                         found == offsets.end() ? "nothing" : std::to_string(found->second.offset), topic, partition,
+                         offset));
     std::this_thread::sleep_for(kRetryInterval);
   }
 }
 
-void Embedded::awaitAcknowledged(const std::string& group, const std::string& topic, Millis timeout) const {
+void Embedded::awaitAcknowledged(const std::string& group, const std::string& topic, Timeout timeout) const {
   const TestKitCall call(clientConfig(), timeout);
   auto ends = call.endOffsets(topic);
   std::erase_if(ends, [](const auto& end) { return end.second == 0; });
@@ -205,8 +204,8 @@ void Embedded::awaitAcknowledged(const std::string& group, const std::string& to
       throwIfError(at.error);
       // The lag also counts markers and aborted records, until a member fetches past them.
       if (!hasRecordsFrom(reader, admin, partition, at.startOffset.value_or(0), call)) continue;
-      call.check(fmt::format("share group {} has {} in {}", group,
-                             at.lag ? fmt::format("a lag of {}", *at.lag) : "no start offset", partition.toString()));
+      call.check(formatted("share group {} has {} in {}", group,
+                           at.lag ? formatted("a lag of {}", *at.lag) : "no start offset", partition.toString()));
       std::this_thread::sleep_for(kRetryInterval);
       break;
     }

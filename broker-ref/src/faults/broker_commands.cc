@@ -1,12 +1,10 @@
 #include "faults/broker_commands.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "client/network/socket_network_client.h"
 #include "config/node_config.h"
 #include "coordinator/shard_of.h"
@@ -33,12 +31,11 @@ struct Peer {
   Result<config::BrokerConfig> config;
 };
 
-[[nodiscard]] tl::unexpected<Error> notReady(const Command& command, std::string_view reason) {
+[[nodiscard]] std::unexpected<Error> notReady(const Command& command, std::string_view reason) {
   if (!command.group.empty())
     return fail(ErrorCode::CoordinatorNotAvailable,
-                fmt::format("the partition of {} for group {} {}", command.topic, command.group, reason));
-  return fail(ErrorCode::LeaderNotAvailable,
-              fmt::format("partition {}-{} {}", command.topic, command.partition, reason));
+                formatted("the partition of {} for group {} {}", command.topic, command.group, reason));
+  return fail(ErrorCode::LeaderNotAvailable, formatted("partition {}-{} {}", command.topic, command.partition, reason));
 }
 
 /// Connects as another broker would to the listener that Nodes::address() names.
@@ -81,8 +78,7 @@ template <class Request>
   auto response = exchange(broker, request);
   if (!response || response->errorCode == ErrorCode::None) return response;
   if constexpr (std::is_same_v<Request, FaultRequest>) return fail(response->errorCode, response->errorMessage);
-  return fail(response->errorCode,
-              fmt::format("{} failed with {}", Request::kInfo.name, errorName(response->errorCode)));
+  return fail(response->errorCode, formatted("{} failed with {}", Request::kInfo.name, errorName(response->errorCode)));
 }
 
 /// Returns no partitions if the broker does not know the topic.
@@ -114,7 +110,7 @@ template <class Request>
   for (const auto& result : response.topics) {
     if (result.errorCode == ErrorCode::None || result.errorCode == ErrorCode::TopicAlreadyExists) continue;
     const std::string reason = result.errorMessage.value_or(std::string(errorSentence(result.errorCode)));
-    return fail(result.errorCode, fmt::format("cannot create topic {}: {}", command.topic, reason));
+    return fail(result.errorCode, formatted("cannot create topic {}: {}", command.topic, reason));
   }
   return {};
 }
@@ -127,13 +123,13 @@ template <class Request>
     KLAMM_TRY_ASSIGN(partitions, partitionsOf(broker, command.topic));
   }
   if (partitions.empty())
-    return fail(ErrorCode::LeaderNotAvailable, fmt::format("topic {} has not reached every broker", command.topic));
+    return fail(ErrorCode::LeaderNotAvailable, formatted("topic {} has not reached every broker", command.topic));
 
   const auto replicas = std::ssize(partitions.front().replicaNodes);
   if ((command.partitions > 0 && command.partitions != std::ssize(partitions)) ||
       (command.replicas > 0 && command.replicas != replicas))
-    return fail(ErrorCode::TopicAlreadyExists, fmt::format("topic {} already exists, with partitions={} replicas={}",
-                                                           command.topic, partitions.size(), replicas));
+    return fail(ErrorCode::TopicAlreadyExists, formatted("topic {} already exists, with partitions={} replicas={}",
+                                                         command.topic, partitions.size(), replicas));
   for (const Partition& partition : partitions)
     if (partition.leaderId < 0)
       return notReady({.topic = command.topic, .partition = partition.partitionIndex}, "has no leader");
@@ -182,11 +178,11 @@ bool replaceIfEqual(std::atomic<T>& entry, std::type_identity_t<T> expected, std
   request.oneTimeKey = static_cast<std::int64_t>(systemRandom().next() | 1U);  // 0 means that there is no key
   std::atomic<std::int64_t>& storedKey = faultTable.oneTimeKeys[slot];
   if (!replaceIfEqual(storedKey, 0, request.oneTimeKey))
-    return fail(ErrorCode::NetworkException, fmt::format("node {} is busy with another command", faultTable.ids[slot]));
+    return fail(ErrorCode::NetworkException, formatted("node {} is busy with another command", faultTable.ids[slot]));
   auto response = sendRequest(broker, request);
   replaceIfEqual(storedKey, request.oneTimeKey, 0);  // the node must ignore a request that arrives late
   if (response) return response;
-  return fail(response.error().code(), fmt::format("node {}: {}", faultTable.ids[slot], response.error().context()));
+  return fail(response.error().code(), formatted("node {}: {}", faultTable.ids[slot], response.error().context()));
 }
 
 }  // namespace
@@ -247,8 +243,7 @@ Result<std::int32_t> findController(const FaultTable& faultTable, Nodes& nodes, 
 Status tryDropConnections(FaultTable& faultTable, Nodes& nodes, Slot slot, const Command& command) {
   const auto broker = servingBroker(nodes, slot, TimePoint::max());
   if (!broker && command.node == kAnySlot) return {};
-  if (!broker)
-    return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", faultTable.ids[slot]));
+  if (!broker) return fail(ErrorCode::IllegalState, formatted("node {} does not serve clients", faultTable.ids[slot]));
   const std::uint64_t client = command.clientId.empty() ? kEveryClient : nameHash(command.clientId);
   if (replaceIfEqual(faultTable.drops[slot], 0, client)) {
     // The node reads the entry when the injector connects. Any response shows that it has done so.
@@ -256,7 +251,7 @@ Status tryDropConnections(FaultTable& faultTable, Nodes& nodes, Slot slot, const
     const bool wasUnread = replaceIfEqual(faultTable.drops[slot], client, 0);
     if (!wasUnread) return {};
   }
-  return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", faultTable.ids[slot]));
+  return fail(ErrorCode::NetworkException, formatted("node {} does not respond", faultTable.ids[slot]));
 }
 
 Status tryExpireMembers(FaultTable& faultTable, Nodes& nodes, const Command& command, std::int64_t commandId,
@@ -264,7 +259,7 @@ Status tryExpireMembers(FaultTable& faultTable, Nodes& nodes, const Command& com
   KLAMM_TRY_ASSIGN(const std::int32_t id, findCoordinator(faultTable, nodes, command, deadline));
   const auto slot = faultTable.slotOf(id);
   const auto broker = slot ? servingBroker(nodes, *slot, deadline) : std::nullopt;
-  if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
+  if (!broker) return fail(ErrorCode::NotCoordinator, formatted("the coordinator, node {}, does not respond", id));
   const FaultRequest request{.task = Task::ExpireMembers,
                              .commandId = commandId,
                              .groupId = command.group,
@@ -284,7 +279,7 @@ Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoin
   for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const NodeState state = nodes.state(slot);
     if (state == NodeState::Starting && canElect)
-      return fail(ErrorCode::NetworkException, fmt::format("node {} has not joined the cluster", faultTable.ids[slot]));
+      return fail(ErrorCode::NetworkException, formatted("node {} has not joined the cluster", faultTable.ids[slot]));
     const NodeAvailability notServing =
         state == NodeState::Stopped && canElect ? NodeAvailability::FailingOver : NodeAvailability::Unavailable;
     faultTable.availability[slot] = state == NodeState::Serving ? NodeAvailability::Serving : notServing;
@@ -305,16 +300,16 @@ Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoin
 Status tryMoveLeader(const FaultTable& faultTable, Nodes& nodes, const Command& command, TimePoint deadline) {
   const std::int32_t id = faultTable.ids[command.node];
   const auto target = servingBroker(nodes, command.node, deadline);
-  if (!target) return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", id));
+  if (!target) return fail(ErrorCode::IllegalState, formatted("node {} does not serve clients", id));
   KLAMM_TRY_ASSIGN(Partition partition, describe(*target, command));
   auto& replicas = partition.replicaNodes;
   const auto replica = std::find(replicas.begin(), replicas.end(), id);
   if (replica == replicas.end()) {
-    return fail(ErrorCode::IllegalState, fmt::format("node {} has no replica of {}-{} (replicas: {})", id,
-                                                     command.topic, command.partition, fmt::join(replicas, ", ")));
+    return fail(ErrorCode::IllegalState, formatted("node {} has no replica of {}-{} (replicas: {})", id, command.topic,
+                                                   command.partition, joinedWith(replicas, ", ")));
   }
   if (std::count(partition.isrNodes.begin(), partition.isrNodes.end(), id) == 0)
-    return notReady(command, fmt::format("is not in sync on node {}", id));
+    return notReady(command, formatted("is not in sync on node {}", id));
   if (replica != replicas.begin()) {
     std::rotate(replicas.begin(), replica, replica + 1);
     KLAMM_TRY(reorderReplicas(*target, command, replicas));
@@ -325,7 +320,7 @@ Status tryMoveLeader(const FaultTable& faultTable, Nodes& nodes, const Command& 
     if (!broker || (slot != command.node && hasCutLink(faultTable, slot))) continue;
     KLAMM_TRY_ASSIGN(const Partition known, describe(*broker, command));
     if (known.leaderId != id)
-      return notReady(command, fmt::format("still has leader {} on node {}", known.leaderId, faultTable.ids[slot]));
+      return notReady(command, formatted("still has leader {} on node {}", known.leaderId, faultTable.ids[slot]));
   }
   return {};
 }

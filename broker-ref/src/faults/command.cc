@@ -1,14 +1,12 @@
 #include "faults/command.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <charconv>
 #include <iterator>
 #include <span>
 #include <utility>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/read_text.h"
 #include "base/text.h"
@@ -40,8 +38,8 @@ constexpr std::string_view kServedApis[] = {
 #undef KLAMM_SERVED
 };
 
-[[nodiscard]] tl::unexpected<Error> expected(std::string_view expectation, std::string_view word) {
-  return fail(ErrorCode::IllegalArgument, fmt::format("expected {}, got '{}'", expectation, shortened(word)));
+[[nodiscard]] std::unexpected<Error> expected(std::string_view expectation, std::string_view word) {
+  return fail(ErrorCode::IllegalArgument, formatted("expected {}, got '{}'", expectation, shortened(word)));
 }
 
 /// Splits a line at white space. A word that starts with '#' begins a comment.
@@ -60,20 +58,20 @@ constexpr std::string_view kServedApis[] = {
   std::int32_t number = 0;
   const char* end = word.data() + word.size();
   if (std::from_chars(word.data(), end, number) == std::from_chars_result{end, {}} && number >= minimum) return number;
-  return expected(fmt::format("an integer, {} or more", minimum), word);
+  return expected(formatted("an integer, {} or more", minimum), word);
 }
 
 [[nodiscard]] Result<Slot> parseNode(std::string_view word, const FaultTable& faultTable, bool allowsClients) {
   if (allowsClients && word == "clients") return kClientSlot;
   if (const auto slot = faultTable.slotOf(parseNumber(word).value_or(-1))) return *slot;
   const auto ids = std::span(faultTable.ids).subspan(1, faultTable.nodes);
-  return expected(fmt::format("a node ({}){}", fmt::join(ids, ", "), allowsClients ? " or 'clients'" : ""), word);
+  return expected(formatted("a node ({}){}", joinedWith(ids, ", "), allowsClients ? " or 'clients'" : ""), word);
 }
 
 [[nodiscard]] Result<std::int32_t> parseReplicas(std::string_view word, const FaultTable& faultTable) {
   const auto replicas = parseNumber(word, 1);
   if (replicas && std::cmp_less_equal(*replicas, faultTable.nodes)) return replicas;
-  return expected(fmt::format("1 to {} replicas, one for each node at most", faultTable.nodes), word);
+  return expected(formatted("1 to {} replicas, one for each node at most", faultTable.nodes), word);
 }
 
 [[nodiscard]] Result<Millis> parseTime(std::string_view word) {
@@ -148,9 +146,9 @@ template <class Field, class Value>
   if (row == std::end(kCommandSpecs)) {
     Words verbs;
     for (const CommandSpec& known : kCommandSpecs) verbs.push_back(known.verb());
-    return expected(fmt::format("a command ({})", fmt::join(verbs, ", ")), words[0]);
+    return expected(formatted("a command ({})", joinedWith(verbs, ", ")), words[0]);
   }
-  const auto misuse = [&] { return expected(fmt::format("'{}'", row->syntax), fmt::to_string(fmt::join(words, " "))); };
+  const auto misuse = [&] { return expected(formatted("'{}'", row->syntax), joinedWith(words, " ")); };
   Command command{.row = static_cast<std::size_t>(row - kCommandSpecs)};
   Words syntax = wordsOf(row->syntax);
   std::size_t at = 1;
@@ -160,13 +158,13 @@ template <class Field, class Value>
   }
   for (; at < words.size(); ++at) {
     const std::size_t equals = words[at].find('=');
-    const std::string prefix = fmt::format("[{}=", words[at].substr(0, equals));
+    const std::string prefix = formatted("[{}=", words[at].substr(0, equals));
     const auto option = std::find_if(syntax.begin(), syntax.end(), [&](auto part) { return part.starts_with(prefix); });
     if (equals == std::string_view::npos || option == syntax.end()) return misuse();
     const std::string_view kind = option->substr(prefix.size(), option->size() - prefix.size() - 1);
     KLAMM_TRY(parseValue(kind, words[at].substr(equals + 1), faultTable, command));
     if ((kind == "TOPIC" && !namesTopics(command.api)) || (kind == "GROUP" && !namesGroups(command.api)))
-      return expected(fmt::format("an API whose requests name a {}", words[at].substr(0, equals)), words[1]);
+      return expected(formatted("an API whose requests name a {}", words[at].substr(0, equals)), words[1]);
     syntax.erase(option);  // each option may appear once
   }
   return command;
@@ -184,11 +182,11 @@ Result<std::vector<Command>> parseScenario(std::string_view text, const FaultTab
     at += line.size() + 1;
     const Words words = wordsOf(line);
     if (words.empty()) continue;
-    const std::string place = isOneLine ? "" : fmt::format("line {}: ", number);
+    const std::string place = isOneLine ? "" : formatted("line {}: ", number);
     auto command = parseCommand(words, faultTable);
     if (!command) return fail(command.error().code(), place + command.error().context());
     command->place = place;
-    command->text = fmt::to_string(fmt::join(words, " "));
+    command->text = joinedWith(words, " ");
     commands.push_back(*std::move(command));
   }
   if (commands.empty()) return fail(ErrorCode::IllegalArgument, "the scenario contains no command");
@@ -201,7 +199,7 @@ Result<std::string> readScenario(const std::string& path) {
 
 std::string describeCommands() {
   std::string text;
-  for (const CommandSpec& row : kCommandSpecs) text += fmt::format("{}\n    {}\n", row.syntax, row.summary);
+  for (const CommandSpec& row : kCommandSpecs) text += formatted("{}\n    {}\n", row.syntax, row.summary);
   return text;
 }
 

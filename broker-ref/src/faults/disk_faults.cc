@@ -1,10 +1,9 @@
 // Makes a node's disk slow, full or broken.
 
-#include <fmt/format.h>
-
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "faults/decorators.h"
 
@@ -25,7 +24,7 @@ class DiskFaultChecker {
   [[nodiscard]] Status access(const std::string& path) const {
     if (!isFailing()) return {};
     const Error error(ErrorCode::KafkaStorageError,
-                      fmt::format("cannot access '{}': Input/output error (injected)", path));
+                      formatted("cannot access '{}': Input/output error (injected)", path));
     const MutexLock lock(mutex_);
     if (watcher_) watcher_(path, error);
     return fail(error);
@@ -37,8 +36,7 @@ class DiskFaultChecker {
   [[nodiscard]] Status write(const std::string& path) const {
     KLAMM_TRY(sync(path));
     if (!fault_.isFull) return {};
-    return fail(ErrorCode::KafkaStorageError,
-                fmt::format("cannot write '{}': No space left on device (injected)", path));
+    return fail(ErrorCode::KafkaStorageError, formatted("cannot write '{}': No space left on device (injected)", path));
   }
 
  private:

@@ -13,7 +13,7 @@
 namespace klamm::broker::faults {
 namespace {
 
-[[nodiscard]] tl::unexpected<Error> unfinished(std::string reason) {
+[[nodiscard]] std::unexpected<Error> unfinished(std::string reason) {
   return fail(ErrorCode::RequestTimedOut, std::move(reason));
 }
 
@@ -76,7 +76,7 @@ Status ExpirationRunner::checkLeaders(BrokerContext& broker) const {
       const auto* own = broker.replicas.find(name);
       const bool isNew =
           isNewLeader(own) && state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
-      if (isMoving || isNew) return unfinished(fmt::format("partition {} is changing its leader", name.toString()));
+      if (isMoving || isNew) return unfinished(formatted("partition {} is changing its leader", name.toString()));
       ++name.partition;
     }
   }
@@ -107,7 +107,7 @@ Status ExpirationRunner::endTransactions(BrokerContext& broker) const {
     if (waitsForNode(broker, log)) continue;
     if (ending.value->startMillis <= faultTable_.advanceBegan &&
         std::ranges::all_of(ending.value->partitions, takesMarkers))
-      return unfinished(fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
+      return unfinished(formatted("the transaction of '{:.255}' has not ended", ending.transactionalId));
   }
   return {};
 }
@@ -147,13 +147,13 @@ Status ExpirationRunner::finishChecks(BrokerContext& broker) const {
     auto* partition = broker.replicas.find(name);
     if (partition != nullptr && partition->log().firstDirtyOffset() < end &&
         broker.cleaner->skipBackoffIfDue(*partition))
-      return unfinished(fmt::format("partition {} is still being compacted", name.toString()));
+      return unfinished(formatted("partition {} is still being compacted", name.toString()));
   }
   for (const PendingShareWrites& due : pendingShareWrites_) {
     const auto partition = due.partition.lock();
     const auto awaited = partition ? partition->awaitedPartition(due.lastChange) : std::nullopt;
     if (awaited && !waitsForNode(broker, *awaited))
-      return unfinished(fmt::format("a share group is still writing to {}", awaited->toString()));
+      return unfinished(formatted("a share group is still writing to {}", awaited->toString()));
   }
   return {};
 }

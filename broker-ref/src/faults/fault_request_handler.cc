@@ -84,7 +84,7 @@ void FaultRequestHandler::expireMembers(BrokerContext& broker, const FaultReques
     if (response.errorCode == ErrorCode::None)
       done(Status());
     else
-      done(fail(response.errorCode, fmt::format("cannot change group {}: {}", group, errorName(response.errorCode))));
+      done(fail(response.errorCode, formatted("cannot change group {}: {}", group, errorName(response.errorCode))));
   };
   coordinator::ShardRuntime<coordinator::GroupShard>* runtime = nullptr;
   const ErrorCode error = broker.groups.shards().find(request.groupId, runtime);

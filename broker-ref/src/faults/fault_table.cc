@@ -1,6 +1,5 @@
 #include "faults/fault_table.h"
 
-#include <fmt/format.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include <functional>
 #include <new>
 
+#include "base/format.h"
 #include "base/platform/files.h"
 #include "faults/journal.h"
 
@@ -22,8 +22,8 @@ constexpr std::size_t kSharedBytes = sizeof(FaultTable) + sizeof(Journal);
   return faultTable->hasSharedJournal ? reinterpret_cast<Journal*>(faultTable + 1) : nullptr;
 }
 
-[[nodiscard]] tl::unexpected<Error> sharedMemoryError() {
-  return fail(ErrorCode::IoFailed, fmt::format("cannot share memory for faults: {}", std::strerror(errno)));
+[[nodiscard]] std::unexpected<Error> sharedMemoryError() {
+  return fail(ErrorCode::IoFailed, formatted("cannot share memory for faults: {}", std::strerror(errno)));
 }
 
 [[nodiscard]] Result<void*> map(int descriptor) {
@@ -51,13 +51,13 @@ std::optional<Slot> FaultTable::slotOf(std::int32_t nodeId) const {
 
 Slot FaultTable::senderOf(std::string_view clientId) const {
   for (Slot slot = 1; slot <= nodes; ++slot)
-    if (clientId == fmt::format("node-{}", ids[slot])) return slot;
+    if (clientId == formatted("node-{}", ids[slot])) return slot;
   return kClientSlot;
 }
 
 Result<SharedFaultTable> makeSharedFaultTable(const std::vector<std::int32_t>& nodeIds, bool hasJournal) {
   if (nodeIds.size() >= kSlots)
-    return fail(ErrorCode::InvalidConfig, fmt::format("faults need a cluster of at most {} nodes", kSlots - 1));
+    return fail(ErrorCode::InvalidConfig, formatted("faults need a cluster of at most {} nodes", kSlots - 1));
   const int descriptor = platform::openAnonymousFile("klamm-faults");
   if (descriptor < 0 || ::ftruncate(descriptor, kSharedBytes) != 0) return sharedMemoryError();
   KLAMM_TRY_ASSIGN(void* memory, map(descriptor));

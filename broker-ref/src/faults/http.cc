@@ -1,11 +1,11 @@
 #include "faults/http.h"
 
-#include <fmt/format.h>
-
-#include <cstdio>
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
+#include "base/text.h"
+#include "base/url.h"
 #include "faults/injector.h"
 #include "http_server/server.h"
 #include "security/crypto.h"
@@ -65,16 +65,14 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(Injector& injector, std
 }
 
 Result<std::string> post(const std::string& url, std::string_view scenario) {
-  char host[256] = {};
-  int port = 0;
-  char path[256] = {};
-  if (std::sscanf(url.c_str(), "http://%255[^:/]:%6d%255s", host, &port, path) != 3 || port < 1 || port > 65535 ||
-      path[0] != '/')
+  const Url parts = Url::parse(url);
+  const std::uint16_t port = parseDecimal<std::uint16_t>(parts.port.value_or("")).value_or(0);
+  if (!parts.hasScheme("http") || parts.host.empty() || port == 0 || parts.path.empty())
     return fail(ErrorCode::IllegalArgument, "expected the whole URL of a fault endpoint: http://HOST:PORT/SECRET");
   constexpr std::chrono::hours kTimeout{2};  // longer than any single command may wait
-  const auto response = http::post(host, port, path, std::string(scenario), kTimeout);
+  const auto response = http::post(parts.host, port, trimmed(parts.path), std::string(scenario), kTimeout);
   if (!response)
-    return fail(ErrorCode::NetworkException, fmt::format("the fault endpoint at {}:{} is not responding", host, port));
+    return fail(ErrorCode::NetworkException, formatted("the fault endpoint at {} is not responding", parts.address()));
   if (response->status == kOk) return response->body;
   return fail(errorOf(response->status), response->body.substr(0, response->body.find('\n')));
 }

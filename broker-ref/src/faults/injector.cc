@@ -1,12 +1,11 @@
 #include "faults/injector.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <thread>
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "faults/broker_commands.h"
 #include "faults/journal.h"
@@ -20,10 +19,10 @@ constexpr Millis kMaxBackoff{20};
 constexpr Millis kClientClockLag{20};
 constexpr RequestFault::Countdown kEnded{0, 0};
 
-[[nodiscard]] tl::unexpected<Error> notYet(std::string reason) {
+[[nodiscard]] std::unexpected<Error> notYet(std::string reason) {
   return fail(ErrorCode::RequestTimedOut, std::move(reason));
 }
-[[nodiscard]] tl::unexpected<Error> cancelled() { return fail(ErrorCode::Cancelled, "the cluster is shutting down"); }
+[[nodiscard]] std::unexpected<Error> cancelled() { return fail(ErrorCode::Cancelled, "the cluster is shutting down"); }
 
 /// A zero timeout still allows one full attempt.
 [[nodiscard]] TimePoint requestDeadline(const Command& command) {
@@ -61,7 +60,7 @@ Result<std::string> Injector::run(std::string_view scenario) {
 
 Injector::Output Injector::printNodeId(const Result<std::int32_t>& id) {
   if (!id) return fail(id.error());
-  return fmt::format("{}\n", *id);
+  return formatted("{}\n", *id);
 }
 
 Injector::Output Injector::retry(Millis timeout, const std::function<Output()>& attempt) {
@@ -72,7 +71,7 @@ Injector::Output Injector::retry(Millis timeout, const std::function<Output()>& 
     if (output || !output.error().retriable()) return output;
     if (systemClock().now() >= deadline)
       return fail(ErrorCode::RequestTimedOut,
-                  fmt::format("{} (waited {} ms)", output.error().context(), timeout.count()));
+                  formatted("{} (waited {} ms)", output.error().context(), timeout.count()));
     std::this_thread::sleep_for(backoff.after(attempts));
   }
   return cancelled();
@@ -110,8 +109,8 @@ Injector::Output Injector::restart(const Command& command) {
     const NodeState state = nodes_.state(command.node);
     if (state == NodeState::Serving) return {};
     if (state == NodeState::Stopped)
-      return fail(ErrorCode::IllegalState, fmt::format("node {} failed to start: see its log", id));
-    return notYet(fmt::format("node {} has not joined the cluster", id));
+      return fail(ErrorCode::IllegalState, formatted("node {} failed to start: see its log", id));
+    return notYet(formatted("node {} has not joined the cluster", id));
   });
 }
 
@@ -223,7 +222,7 @@ Injector::Output Injector::advance(const Command& command) {
     const bool isAdded = faultTable_.advances.add(systemClock().wallMillis() + 1, command.duration.count());
     if (!isAdded)
       return fail(ErrorCode::IllegalState,
-                  fmt::format("time can advance only {} times", faultTable_.advances.list.size()));
+                  formatted("time can advance only {} times", faultTable_.advances.list.size()));
   }
   std::this_thread::sleep_for(kClientClockLag);
   if (const Status finished = runDueWork(command, deadline, /*runsChecks=*/true); !finished)
@@ -265,7 +264,7 @@ Injector::Output Injector::addRequestFault(Action action, const Command& command
   const auto fault = std::find_if(faultTable_.requests.begin(), faultTable_.requests.end(), isFree);
   if (fault == faultTable_.requests.end())
     return fail(ErrorCode::IllegalState,
-                fmt::format("{} request faults are already active: release some first", faultTable_.requests.size()));
+                formatted("{} request faults are already active: release some first", faultTable_.requests.size()));
   fault->action = action;
   fault->api = command.api;
   fault->error = command.error;
@@ -291,7 +290,7 @@ Injector::Output Injector::awaitHeld(const Command& command) {
       }
     }
     return notYet(
-        fmt::format("{} of {} {} requests are being held", held, command.count, protocol::apiInfo(command.api).name));
+        formatted("{} of {} {} requests are being held", held, command.count, protocol::apiInfo(command.api).name));
   });
 }
 
@@ -320,7 +319,7 @@ Injector::Output Injector::endRequestFaults(std::optional<protocol::ApiKey> api,
     for (const RequestFault& fault : faultTable_.requests) {
       for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) {
         if (fault.held[slot] != 0 && fault.countdown.load().serial == 0 && nodes_.state(slot) == NodeState::Serving)
-          return notYet(fmt::format("node {} still holds requests", faultTable_.ids[slot]));
+          return notYet(formatted("node {} still holds requests", faultTable_.ids[slot]));
       }
     }
     return {};

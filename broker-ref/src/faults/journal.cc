@@ -1,13 +1,11 @@
 #include "faults/journal.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/peer_text.h"
-#include "json/json.h"
+#include "json/json_text.h"
 #include "protocol/api_table.h"
 
 namespace klamm::broker::faults {
@@ -46,15 +44,21 @@ std::string Journal::Entry::json() const {
   for (std::size_t at = 0; at < joined.size();) {
     const std::size_t end = joined.find('\0', at);
     if (end == std::string::npos) break;
-    parts.push_back(jsonString(joined.substr(at, end - at)));
+    parts.push_back(joined.substr(at, end - at));
     at = end + 1;
   }
   if (parts.size() < 4) return {};  // it is being overwritten
-  return fmt::format(R"({{"number":{},"time":{},"node":{},"api":"{}","client":{},"group":{},"detail":{},"fault":{},)"
-                     "\"topics\":[{}],\"error\":\"{}\"}}\n",
-                     number.load(), time.load(), node.load(), protocol::apiInfo(api).name, parts[0], parts[1], parts[2],
-                     parts[3], fmt::join(parts.begin() + 4, parts.end(), ","),
-                     error == ErrorCode::None ? "" : errorName(error));
+  JsonText line = JsonText::object({{"number", number.load()},
+                                    {"time", time.load()},
+                                    {"node", node.load()},
+                                    {"api", protocol::apiInfo(api).name},
+                                    {"client", parts[0]},
+                                    {"group", parts[1]},
+                                    {"detail", parts[2]},
+                                    {"fault", parts[3]},
+                                    {"topics", JsonText::array(std::span(parts).subspan(4))},
+                                    {"error", error == ErrorCode::None ? "" : errorName(error)}});
+  return std::move(line).text() + '\n';
 }
 
 std::string Journal::print(std::uint64_t after, std::optional<protocol::ApiKey> api) const {
@@ -67,7 +71,7 @@ std::string Journal::print(std::uint64_t after, std::optional<protocol::ApiKey> 
     if (last_ >= number + kCapacity) lost = number;
     if (lost < number) lines += line;
   }
-  return lost > after ? fmt::format("{{\"lost\":{}}}\n{}", lost, lines) : lines;
+  return lost > after ? JsonText::object({{"lost", lost}}).text() + '\n' + lines : lines;
 }
 
 }  // namespace klamm::broker::faults

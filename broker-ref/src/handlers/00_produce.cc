@@ -140,8 +140,8 @@ log::AppendResult verificationFailure(ErrorCode error, std::int16_t version) {
                            error == ErrorCode::CoordinatorLoadInProgress ||
                            (error == ErrorCode::ConcurrentTransactions && version < kTransactionsV2);
   if (!isTransient) return {.error = Error(error)};
-  return {.error = Error(ErrorCode::NotEnoughReplicas,
-                         fmt::format("cannot verify the transaction: {}", errorSentence(error))),
+  return {.error =
+              Error(ErrorCode::NotEnoughReplicas, formatted("cannot verify the transaction: {}", errorSentence(error))),
           .hasClientMessage = true};
 }
 

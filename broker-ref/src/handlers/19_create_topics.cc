@@ -23,7 +23,7 @@ struct CreateTopics {
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const bool everywhere = holdsOnCluster(context, Operation::Create);
     auto reject = [context, everywhere, denied = DeniedTopics()](const auto& topic, auto& results) mutable {
-      if (everywhere || !checkTopicAccess(context, Operation::Create, topic.name)) return false;
+      if (everywhere || checkTopicAccess(context, Operation::Create, topic.name)) return false;
       denied.add(topic.name, "Authorization failed.", results);
       return true;
     };

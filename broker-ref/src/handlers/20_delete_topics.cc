@@ -30,9 +30,9 @@ struct DeleteTopics {
     }
     const bool everywhere = holdsOnCluster(context, Operation::Delete);
     const auto rejectDenied = [context, everywhere](const Topic& topic, auto& results) {
-      const Error error = everywhere ? Error() : check(context, topic);
-      if (error) results.push_back(reject(context, topic, error));
-      return static_cast<bool>(error);
+      const Status allowed = everywhere ? Status() : check(context, topic);
+      if (!allowed) results.push_back(reject(context, topic, allowed.error()));
+      return !allowed;
     };
     const auto submit = [context](Request accepted, controller::Done<Response> done) {
       mutateTopics<&controller::ControllerClient::deleteTopics>(context, std::move(accepted), /*strictSinceVersion=*/5,
@@ -47,17 +47,17 @@ struct DeleteTopics {
     return *(context.broker.quorum != nullptr ? context.broker.quorum->images().working() : context.broker.image);
   }
 
-  static Error check(const Context& context, const Topic& topic) {
+  static Status check(const Context& context, const Topic& topic) {
     const bool byId = !topic.topicId.isZero();
     if (byId == topic.name.has_value()) return {};  // the controller rejects both or neither
     const image::ClusterImage& image = latestImage(context);
     if (byId) {
       const image::TopicImage* known = image.topic(topic.topicId);
-      return known == nullptr ? Error(ErrorCode::UnknownTopicId)
+      return known == nullptr ? fail(ErrorCode::UnknownTopicId)
                               : checkTopicAccess(context, Operation::Delete, known->name);
     }
-    if (Error denied = checkTopicAccess(context, Operation::Describe, *topic.name)) return denied;
-    if (image.topic(*topic.name) == nullptr) return Error(ErrorCode::UnknownTopicOrPartition);
+    KLAMM_TRY(checkTopicAccess(context, Operation::Describe, *topic.name));
+    if (image.topic(*topic.name) == nullptr) return fail(ErrorCode::UnknownTopicOrPartition);
     return checkTopicAccess(context, Operation::Delete, *topic.name);
   }
 

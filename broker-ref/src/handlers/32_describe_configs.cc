@@ -56,7 +56,7 @@ struct DescribeConfigs {
         const bool isGroup = image::ConfigResourceType{requested.resourceType} == image::ConfigResourceType::Group;
         if (isGroup) ++groups;
         if (groups > kMaxGroups) {
-          reply.close({ErrorCode::InvalidRequest, fmt::format("describes more than {} groups", kMaxGroups)});
+          reply.close({ErrorCode::InvalidRequest, formatted("describes more than {} groups", kMaxGroups)});
           co_return;
         }
         response.results.push_back(describe(context, request, requested, nullptr));

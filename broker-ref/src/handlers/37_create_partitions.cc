@@ -17,7 +17,7 @@ struct CreatePartitions {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     auto reject = [context, denied = DeniedTopics()](const auto& topic, auto& results) mutable {
-      if (!checkTopicAccess(context, Operation::Alter, topic.name)) return false;
+      if (checkTopicAccess(context, Operation::Alter, topic.name)) return false;
       denied.add(topic.name, std::nullopt, results);
       return true;
     };

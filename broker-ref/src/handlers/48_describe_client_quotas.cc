@@ -4,10 +4,9 @@
 
 #include "protocol/48_describe_client_quotas.h"
 
-#include <fmt/format.h>
-
 #include <set>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "handlers/authorization.h"
 #include "image/client_quotas.h"
@@ -48,7 +47,7 @@ struct DescribeClientQuotas {
       if (!image::isQuotaEntityType(type))
         return fail(ErrorCode::UnsupportedVersion, "Unsupported entity type " + shortened(type));
       if (!types.insert(type).second)
-        return invalid(fmt::format("Entity type {} cannot appear more than once in the filter.", type));
+        return invalid(formatted("Entity type {} cannot appear more than once in the filter.", type));
       KLAMM_TRY(checkMatch(component));
     }
     if (types.size() == 1 || !types.contains(image::kIpEntity)) return {};
@@ -59,11 +58,11 @@ struct DescribeClientQuotas {
 
   static Status checkMatch(const Request::ComponentData& component) {
     if (component.matchType < Exact || component.matchType > Specified)
-      return invalid(fmt::format("Unknown match type {}", static_cast<int>(component.matchType)));
+      return invalid(formatted("Unknown match type {}", static_cast<int>(component.matchType)));
     if (component.match.has_value() == (component.matchType == Exact)) return {};
     if (!component.match) return invalid("Request specified MATCH_TYPE_EXACT, but set match string to null.");
-    return invalid(fmt::format("Request specified MATCH_TYPE_{}, but also specified a match string.",
-                               component.matchType == Default ? "DEFAULT" : "SPECIFIED"));
+    return invalid(formatted("Request specified MATCH_TYPE_{}, but also specified a match string.",
+                             component.matchType == Default ? "DEFAULT" : "SPECIFIED"));
   }
 
   static Status invalid(std::string message) { return fail(ErrorCode::InvalidRequest, std::move(message)); }

@@ -20,7 +20,7 @@ namespace klamm::broker::handlers {
 /// Returns the error for the broker resource `name` in AlterConfigs or IncrementalAlterConfigs, if any. Leaves a
 /// repeated resource and an unauthorized client to the other checks, without reading a file.
 template <class Request>
-[[nodiscard]] Error checkBrokerChange(const Context& context, const Request& request, const std::string& name) {
+[[nodiscard]] Status checkBrokerChange(const Context& context, const Request& request, const std::string& name) {
   constexpr bool kIsIncremental = std::is_same_v<Request, protocol::IncrementalAlterConfigsRequest>;
   constexpr std::int8_t kDelete = 1;
   const auto isNamed = [&](const auto& resource) {
@@ -30,9 +30,7 @@ template <class Request>
   if (std::ranges::count_if(request.resources, isNamed) != 1 || !holdsOnCluster(context, Operation::AlterConfigs))
     return {};
   const auto& resource = *std::ranges::find_if(request.resources, isNamed);
-  const Status valid =
-      controller::checkWithFile(*context.broker.image, context.broker.config, context.broker.nodeId, resource);
-  if (!valid) return valid.error();
+  KLAMM_TRY(controller::checkWithFile(*context.broker.image, context.broker.config, context.broker.nodeId, resource));
   if (name.empty() || context.broker.certificates == nullptr) return {};
   server::CertificateReloader::Changes changes;
   for (const auto& config : resource.configs) {
@@ -42,8 +40,7 @@ template <class Request>
       if (config.configOperation == kDelete) changes[config.name].reset();
     }
   }
-  const Status checked = context.broker.certificates->check(changes, !kIsIncremental);
-  return checked ? Error() : checked.error();
+  return context.broker.certificates->check(changes, !kIsIncremental);
 }
 
 /// Sends the reason to the log instead of the client if the properties file has values from config providers. Hiding

@@ -64,9 +64,9 @@ class DeniedTopics {
   std::map<std::string, std::size_t> places_;
 };
 
-[[nodiscard]] inline Error checkTopicAccess(const Context& context, Operation operation, std::string_view topic) {
-  return context.request.allows(operation, ResourceType::Topic, topic) ? Error()
-                                                                       : Error(ErrorCode::TopicAuthorizationFailed);
+[[nodiscard]] inline Status checkTopicAccess(const Context& context, Operation operation, std::string_view topic) {
+  return context.request.allows(operation, ResourceType::Topic, topic) ? Status()
+                                                                       : fail(ErrorCode::TopicAuthorizationFailed);
 }
 
 /// Passes AlterConfigs or IncrementalAlterConfigs to a controller method.
@@ -78,8 +78,8 @@ struct ConfigAlteration {
   /// A broker accepts changes to its own settings, but not to another broker's.
   static void forward(Context& context, Request request, Reply<Response> reply) {
     const std::string self = std::to_string(context.broker.nodeId);
-    const Error ownError = withoutSecrets(context, checkBrokerChange(context, request, self));
-    const Error defaultError = withoutSecrets(context, checkBrokerChange(context, request, ""));
+    const Error ownError = withoutSecrets(context, checkBrokerChange(context, request, self).error_or({}));
+    const Error defaultError = withoutSecrets(context, checkBrokerChange(context, request, "").error_or({}));
     const auto check = [self, ownError, defaultError](std::int8_t type, const std::string& name) {
       if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker) return Error();
       if (name.empty()) return defaultError;

@@ -1,8 +1,6 @@
 // Boost.Beast parses the messages. Only this file includes it, and none of its networking.
 #include "http_server/messages.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
@@ -12,6 +10,7 @@
 #include <vector>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "http_server/host.h"
 
@@ -156,7 +155,7 @@ std::optional<ReceivedRequest> readRequest(BoundedStream& stream, const ServerOp
     stream.send("HTTP/1.1 100 Continue\r\n\r\n");
   if (!error) error = reader.readBody();
   if (error == beast::error::body_limit)
-    return refuse({413, fmt::format("the body must have at most {} bytes\n", options.maxBodyBytes)});
+    return refuse({413, formatted("the body must have at most {} bytes\n", options.maxBodyBytes)});
   if (error) return refuse({400, "the body is incomplete or malformed\n"});
   received.request.body = std::move(message.body());
   return received;
@@ -166,9 +165,9 @@ void writeResponse(BoundedStream& stream, Response response, bool isHead, const 
   response.headers.emplace("Content-Type", response.contentType);
   response.headers.insert(options.headers.begin(), options.headers.end());
   const auto reason = beast::obsolete_reason(beast::int_to_status(static_cast<unsigned>(response.status)));
-  std::string head = fmt::format("HTTP/1.1 {} {}\r\nConnection: close\r\nContent-Length: {}\r\n", response.status,
-                                 view(reason), response.body.size());
-  for (const auto& [name, value] : response.headers) head += fmt::format("{}: {}\r\n", name, value);
+  std::string head = formatted("HTTP/1.1 {} {}\r\nConnection: close\r\nContent-Length: {}\r\n", response.status,
+                               view(reason), response.body.size());
+  for (const auto& [name, value] : response.headers) head += formatted("{}: {}\r\n", name, value);
   stream.allow(options.timeout);
   if (stream.send(head + "\r\n") && !isHead) stream.send(response.body);
 }

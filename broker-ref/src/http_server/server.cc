@@ -1,7 +1,6 @@
 // Each connection has a thread and carries one request, so a few idle ones cannot block the others.
 #include "http_server/server.h"
 
-#include <fmt/format.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
@@ -15,6 +14,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/platform/event.h"
 #include "base/platform/sockets.h"
@@ -119,7 +119,7 @@ class BoundedServer final : public Server {
       }
     }
     return fail(ErrorCode::IoFailed,
-                fmt::format("cannot listen for {} on {}: {}", options_.purpose, endpoint().toString(), cause));
+                formatted("cannot listen for {} on {}: {}", options_.purpose, endpoint().toString(), cause));
   }
 
   std::string url() const override { return "http://" + endpoint().toString(); }
@@ -242,7 +242,7 @@ class BoundedServer final : public Server {
 
 Result<std::unique_ptr<Server>> Server::open(ServerOptions options, Handler handler) {
   if (options.host.empty())
-    return fail(ErrorCode::InvalidConfig, fmt::format("cannot listen for {}: the host is empty", options.purpose));
+    return fail(ErrorCode::InvalidConfig, formatted("cannot listen for {}: the host is empty", options.purpose));
   auto server = std::make_unique<BoundedServer>(std::move(options), std::move(handler));
   KLAMM_TRY(server->listen());
   return std::unique_ptr<Server>(std::move(server));
@@ -251,7 +251,7 @@ Result<std::unique_ptr<Server>> Server::open(ServerOptions options, Handler hand
 std::optional<Response> post(const std::string& host, int port, std::string_view path, const std::string& body,
                              std::chrono::seconds timeout) {
   const net::Endpoint endpoint{host, static_cast<std::uint16_t>(port)};
-  const std::string head = fmt::format(
+  const std::string head = formatted(
       "POST {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n\r\n",
       path, endpoint.toString(), body.size());
   for (const net::SocketAddress& address : addressesOf(endpoint)) {

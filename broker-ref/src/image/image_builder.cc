@@ -1,10 +1,9 @@
 #include "image/image_builder.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "image/acl_image.h"
 #include "image/client_quotas.h"
 #include "protocol/records/abort_transaction_record.h"
@@ -36,7 +35,7 @@ namespace {
 
 constexpr std::int32_t kNoLeaderChange = -2;
 
-[[nodiscard]] tl::unexpected<Error> damaged(std::string problem) {
+[[nodiscard]] std::unexpected<Error> damaged(std::string problem) {
   return fail(ErrorCode::MalformedResponse, "metadata log: " + std::move(problem));
 }
 
@@ -115,7 +114,7 @@ struct Replayer {
   [[nodiscard]] Result<PartitionImage*> partition(const Uuid& id, std::int32_t number) {
     TopicImage* found = topic(id);
     if (found == nullptr || number < 0 || static_cast<std::size_t>(number) >= found->partitions.size()) {
-      return damaged(fmt::format("a change to partition {} of topic {}, which does not exist", number, id.toString()));
+      return damaged(formatted("a change to partition {} of topic {}, which does not exist", number, id.toString()));
     }
     return &found->partitions[static_cast<std::size_t>(number)];
   }
@@ -139,14 +138,14 @@ struct Replayer {
     if (found == nullptr || record.partitionId < 0 ||
         static_cast<std::size_t>(record.partitionId) > found->partitions.size()) {
       return damaged(
-          fmt::format("partition {} of topic {} is out of order", record.partitionId, record.topicId.toString()));
+          formatted("partition {} of topic {} is out of order", record.partitionId, record.topicId.toString()));
     }
     const auto at = static_cast<std::size_t>(record.partitionId);
     const bool isNew = at == found->partitions.size();
     if (record.leaderEpoch < (isNew ? -1 : found->partitions[at].leaderEpoch) ||
         record.partitionEpoch < (isNew ? -1 : found->partitions[at].partitionEpoch)) {
       return damaged(
-          fmt::format("an epoch of partition {} of topic {} decreases", record.partitionId, record.topicId.toString()));
+          formatted("an epoch of partition {} of topic {} decreases", record.partitionId, record.topicId.toString()));
     }
     if (isNew) found->partitions.emplace_back();
     PartitionImage& partition = found->partitions[at];
@@ -168,8 +167,8 @@ struct Replayer {
     KLAMM_TRY_ASSIGN(PartitionImage* const partition, this->partition(record.topicId, record.partitionId));
     if (partition->partitionEpoch == INT32_MAX ||
         (partition->leaderEpoch == INT32_MAX && record.leader != kNoLeaderChange)) {
-      return damaged(fmt::format("a change to partition {} of topic {}, which has reached the largest epoch",
-                                 record.partitionId, record.topicId.toString()));
+      return damaged(formatted("a change to partition {} of topic {}, which has reached the largest epoch",
+                               record.partitionId, record.topicId.toString()));
     }
     const auto take = [](auto& changed, auto& target) {
       if (changed) target = *std::move(changed);
@@ -193,7 +192,7 @@ struct Replayer {
   Status operator()(const protocol::RemoveTopicRecord& record) {
     const TopicImage* found = topic(record.topicId);
     if (found == nullptr)
-      return damaged(fmt::format("removal of topic {}, which does not exist", record.topicId.toString()));
+      return damaged(formatted("removal of topic {}, which does not exist", record.topicId.toString()));
     const ConfigResource resource{ConfigResourceType::Topic, found->name};
     if (state.configs.erase(resource) != 0) state.changedConfigs.insert(resource);
     state.touched.erase(record.topicId);
@@ -218,7 +217,7 @@ struct Replayer {
   }
 
   Status operator()(protocol::RegisterBrokerRecord& record) {
-    if (record.brokerId < 0) return damaged(fmt::format("a broker registers with id {}", record.brokerId));
+    if (record.brokerId < 0) return damaged(formatted("a broker registers with id {}", record.brokerId));
     BrokerImage broker;
     broker.id = record.brokerId;
     broker.epoch = record.brokerEpoch;
@@ -235,7 +234,7 @@ struct Replayer {
 
   [[nodiscard]] Result<BrokerImage*> broker(std::int32_t id) {
     const auto found = state.brokers.find(id);
-    if (found == state.brokers.end()) return damaged(fmt::format("a change to broker {}, which is not registered", id));
+    if (found == state.brokers.end()) return damaged(formatted("a change to broker {}, which is not registered", id));
     state.brokersChanged = true;
     return &found->second;
   }
@@ -392,8 +391,7 @@ Status ImageBuilder::replay(const Buffer& record, std::int64_t offset) {
                           RegisterControllerRecord, UnregisterControllerRecord, UserScramCredentialRecord,
                           RemoveUserScramCredentialRecord, AccessControlEntryRecord, RemoveAccessControlEntryRecord,
                           ClientQuotaRecord>(frame, record);
-    if (!replayed)
-      return fail(replayed.error().code(), fmt::format("offset {}: {}", offset, replayed.error().context()));
+    if (!replayed) return fail(replayed.error().code(), formatted("offset {}: {}", offset, replayed.error().context()));
   }
   state_->offset = offset;
   return {};

@@ -1,9 +1,8 @@
 #include "log/batch_scanner.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "record/message_set.h"
 
 namespace klamm::broker::log {
@@ -40,10 +39,10 @@ Result<std::optional<BatchScanner::ScannedBatch>> BatchScanner::next() {
   if (head.size() < BatchHeader::kSize) return std::nullopt;
   auto header = BatchHeader::parse(head);
   if (!header)
-    return fail(ErrorCode::CorruptMessage, fmt::format("at position {}: {}", position_, header.error().context()));
+    return fail(ErrorCode::CorruptMessage, formatted("at position {}: {}", position_, header.error().context()));
   if (header->baseOffset < 0 || header->baseOffset > kMaxOffset)  // no checksum covers this field
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("at position {}: invalid offset {}", position_, header->baseOffset));
+                formatted("at position {}: invalid offset {}", position_, header->baseOffset));
   const std::size_t size = header->sizeInBytes();
   if (size > end_ - position_) return std::nullopt;
   if (mode_ == kWholeBatches) {

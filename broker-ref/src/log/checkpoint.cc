@@ -1,12 +1,10 @@
 #include "log/checkpoint.h"
 
-#include <fmt/compile.h>
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
+#include "base/format.h"
 #include "log/segment.h"
 
 namespace klamm::broker::log {
@@ -66,7 +64,7 @@ Result<std::map<std::string, std::int64_t>> readOffsetCheckpoint(Disk& disk, con
   for (const auto& row : *rows) {
     const auto offset = parseNumber(row[2]);
     if (!offset || *offset < 0 || *offset > kMaxOffset) return {};
-    offsets[fmt::format("{}-{}", row[0], row[1])] = *offset;
+    offsets[formatted("{}-{}", row[0], row[1])] = *offset;
   }
   return offsets;
 }
@@ -79,11 +77,9 @@ std::int64_t OffsetCheckpoint::offsetOf(std::string_view topic, std::int32_t par
 }
 
 std::string OffsetCheckpoint::text() const {
-  fmt::memory_buffer out;
-  fmt::format_to(fmt::appender(out), "0\n{}\n", rows_.size());
-  for (const Row& row : rows_)
-    fmt::format_to(fmt::appender(out), FMT_COMPILE("{} {} {}\n"), topics_[row.topic], row.partition, row.offset);
-  return fmt::to_string(out);
+  std::string out = formatted("0\n{}\n", rows_.size());
+  for (const Row& row : rows_) appendFormatted(out, "{} {} {}\n", topics_[row.topic], row.partition, row.offset);
+  return out;
 }
 
 }  // namespace klamm::broker::log

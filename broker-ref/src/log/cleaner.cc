@@ -1,10 +1,9 @@
 #include "log/cleaner.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "log/recompression.h"
 #include "log/transaction_marker.h"
 
@@ -79,7 +78,7 @@ Result<std::optional<RecordBatchView>> Cleaner::nextBatch() {
            header.lastOffset() - segment.baseOffset <= INT32_MAX;
   };
   if (!found || !*found || !isInOrder((*found)->header) || !input_->scanner.crcMatches())
-    return fail(ErrorCode::CorruptMessage, fmt::format("{} is damaged at position {}", path(), input_->position));
+    return fail(ErrorCode::CorruptMessage, formatted("{} is damaged at position {}", path(), input_->position));
   input_->nextOffset = (*found)->header.nextOffset();
   input_->position += (*found)->header.sizeInBytes();
   bytes_ += (*found)->header.sizeInBytes();

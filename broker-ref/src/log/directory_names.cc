@@ -1,12 +1,12 @@
 #include "log/directory_names.h"
 
-#include <fmt/format.h>
-
-#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "base/format.h"
+#include "base/text.h"
+#include "json/json_text.h"
 #include "log/checkpoint.h"
 
 namespace klamm::broker::log {
@@ -16,7 +16,7 @@ std::optional<TopicPartition> partitionOfDirectory(std::string_view name) {
   if (dash == std::string_view::npos || dash == 0) return std::nullopt;
   const auto partition = parseNumber(name.substr(dash + 1));
   if (!partition || *partition < 0 || *partition > INT32_MAX) return std::nullopt;
-  if (fmt::format("{}", *partition) != name.substr(dash + 1)) return std::nullopt;
+  if (formatted("{}", *partition) != name.substr(dash + 1)) return std::nullopt;
   return TopicPartition{std::string(name.substr(0, dash)), static_cast<std::int32_t>(*partition)};
 }
 
@@ -31,15 +31,13 @@ bool isDeleted(std::string_view directory) noexcept {
 }
 
 std::string cleanMark(std::int64_t brokerEpoch) {
-  return fmt::format(R"({{"version":0,"brokerEpoch":{}}})", brokerEpoch);
+  return JsonText::object({{"version", 0}, {"brokerEpoch", brokerEpoch}}).text();
 }
 
-std::int64_t cleanMarkEpoch(std::string_view mark) noexcept {
-  constexpr std::string_view kField = "\"brokerEpoch\":";
-  std::int64_t epoch = -1;
-  if (const std::size_t at = mark.find(kField); at != std::string_view::npos)
-    std::from_chars(mark.data() + at + kField.size(), mark.data() + mark.size(), epoch);
-  return epoch;
+std::int64_t cleanMarkEpoch(std::string_view mark) {
+  const auto json = JsonTree::parse(mark);
+  const JsonTree* epoch = json ? json->find("brokerEpoch") : nullptr;
+  return epoch != nullptr ? parseDecimal<std::int64_t>(epoch->text).value_or(-1) : -1;
 }
 
 }  // namespace klamm::broker::log

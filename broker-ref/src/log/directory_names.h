@@ -21,6 +21,6 @@ inline constexpr const char* kRecoveryPoints = "/recovery-point-offset-checkpoin
 /// Returns the content of .kafka_cleanshutdown.
 [[nodiscard]] std::string cleanMark(std::int64_t brokerEpoch);
 /// Returns -1 if the marker contains no broker epoch.
-[[nodiscard]] std::int64_t cleanMarkEpoch(std::string_view mark) noexcept;
+[[nodiscard]] std::int64_t cleanMarkEpoch(std::string_view mark);
 
 }  // namespace klamm::broker::log

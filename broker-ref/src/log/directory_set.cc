@@ -1,11 +1,10 @@
 #include "log/directory_set.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <sstream>
 #include <utility>
 
+#include "base/format.h"
 #include "log/directory_names.h"
 #include "log/log_loader.h"
 
@@ -60,8 +59,8 @@ Status DirectorySet::checkUnique(const LogDirectory& directory, const TopicParti
     KLAMM_TRY_ASSIGN(const auto first, storedTopicId(*options_.disk, other.pathOf(partition)));
     KLAMM_TRY_ASSIGN(const auto second, storedTopicId(*options_.disk, directory.pathOf(partition)));
     if (first && first == second)
-      return fail(ErrorCode::InvalidConfig, fmt::format("{} is in both {} and {}: move one of them away",
-                                                        partition.toString(), other.path, directory.path));
+      return fail(ErrorCode::InvalidConfig, formatted("{} is in both {} and {}: move one of them away",
+                                                      partition.toString(), other.path, directory.path));
   }
   return {};
 }
@@ -89,7 +88,7 @@ const LogDirectory* DirectorySet::holderOf(const TopicPartition& partition, cons
 Result<LogDirectory*> DirectorySet::choose(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
   if (const LogDirectory* holder = holderOf(partition, topicId, assigned)) {
     if (holder->online) return &directories_[static_cast<std::size_t>(holder - directories_.data())];
-    return fail(ErrorCode::KafkaStorageError, fmt::format("its log directory {} is offline", holder->path));
+    return fail(ErrorCode::KafkaStorageError, formatted("its log directory {} is offline", holder->path));
   }
   LogDirectory* best = nullptr;
   for (LogDirectory& directory : directories_) {
@@ -113,7 +112,7 @@ Status DirectorySet::readLost() {
 
 Status DirectorySet::saveLost() {
   std::string list;
-  for (const auto& [partition, id] : lost_) list += fmt::format("{} {}\n", partition.toString(), id.toString());
+  for (const auto& [partition, id] : lost_) list += formatted("{} {}\n", partition.toString(), id.toString());
   if (list == savedLost_ || !metadata().online) return {};
   const std::string path = metadata().path + kLost;
   KLAMM_TRY(list.empty() ? options_.disk->remove(path) : options_.disk->replace(path, asBytes(list)));

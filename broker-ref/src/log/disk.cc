@@ -37,14 +37,14 @@ class FailureReporter {
     watcher_ = std::move(watcher);
   }
   /// Builds the error for a failed call on `path`. Notifies the watcher unless it is transient.
-  [[nodiscard]] tl::unexpected<Error> failed(const char* operation, const std::string& path, int reason,
-                                             bool mayBeTransient = true) const {
+  [[nodiscard]] std::unexpected<Error> failed(const char* operation, const std::string& path, int reason,
+                                              bool mayBeTransient = true) const {
     Error error(ErrorCode::KafkaStorageError, std::string(operation) + " '" + path +
                                                   "': " + std::error_code(reason, std::generic_category()).message());
-    if (mayBeTransient && isRetriableFailure(reason)) return tl::unexpected(std::move(error));
+    if (mayBeTransient && isRetriableFailure(reason)) return std::unexpected(std::move(error));
     const MutexLock lock(mutex_);
     if (watcher_) watcher_(path, error);
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
   [[nodiscard]] Status check(const char* operation, const std::string& path, const std::error_code& error) const {
     if (error) return failed(operation, path, error.value());

@@ -1,10 +1,9 @@
 #include "log/leader_epochs.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "log/checkpoint.h"
 
 namespace klamm::broker::log {
@@ -68,8 +67,8 @@ bool LeaderEpochs::truncateFromStart(std::int64_t offset) {
 }
 
 std::string LeaderEpochs::text() const {
-  std::string text = fmt::format("0\n{}\n", entries_.size());
-  for (const EpochEntry& entry : entries_) text += fmt::format("{} {}\n", entry.epoch, entry.startOffset);
+  std::string text = formatted("0\n{}\n", entries_.size());
+  for (const EpochEntry& entry : entries_) text += formatted("{} {}\n", entry.epoch, entry.startOffset);
   return text;
 }
 

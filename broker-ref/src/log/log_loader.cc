@@ -1,10 +1,9 @@
 #include "log/log_loader.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "log/checkpoint.h"
 
 namespace klamm::broker::log {
@@ -97,8 +96,8 @@ Status LogLoader::checkTopicId() {
   if (log_.topicId_.isZero() || stored == log_.topicId_) return {};
   if (belongsToOtherTopic(stored, log_.topicId_)) {
     return fail(ErrorCode::InconsistentTopicId,
-                fmt::format("directory '{}' belongs to topic id {}, not to {}", log_.directory_, stored->toString(),
-                            log_.topicId_.toString()));
+                formatted("directory '{}' belongs to topic id {}, not to {}", log_.directory_, stored->toString(),
+                          log_.topicId_.toString()));
   }
   // The id is synced before the recovery point covers any record. So if there is a recovery point, a missing id only
   // means a damaged file. If there is none, a power loss may have left records of a deleted topic with this name.
@@ -110,10 +109,10 @@ Status LogLoader::checkTopicId() {
   });
   if (hasRecords && mayBeForeign && !stored)
     return fail(ErrorCode::InconsistentTopicId,
-                fmt::format("directory '{}' contains records but no topic id", log_.directory_));
+                formatted("directory '{}' contains records but no topic id", log_.directory_));
   ++log_.nameChanges_;  // the next flush syncs it before the recovery point moves
   return log_.disk_.write(
-      path, asBytes(std::string_view(fmt::format("version: 0\n{}{}", kTopicIdLine, log_.topicId_.toString()))));
+      path, asBytes(std::string_view(formatted("version: 0\n{}{}", kTopicIdLine, log_.topicId_.toString()))));
 }
 
 Status LogLoader::removeLeftovers(std::vector<DirectoryEntry>& entries) {
@@ -211,9 +210,9 @@ Status LogLoader::recover(Segment& segment) {
 Status LogLoader::checkTruncation(const Segment& segment, const Segment::CheckResult& check) const {
   if (check.hasOldFormat) {
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("{}/{} has a message in format v0 or v1 at position {}, which only Apache Kafka can serve. "
-                            "Nothing was changed",
-                            log_.directory_, segmentFileName(segment.baseOffset(), ".log"), check.good));
+                formatted("{}/{} has a message in format v0 or v1 at position {}, which only Apache Kafka can serve. "
+                          "Nothing was changed",
+                          log_.directory_, segmentFileName(segment.baseOffset(), ".log"), check.good));
   }
   const bool recordsFollow =
       check.hasLaterBatches || std::any_of(log_.segments_.upper_bound(segment.baseOffset()), log_.segments_.end(),
@@ -228,10 +227,10 @@ Status LogLoader::checkTruncation(const Segment& segment, const Segment::CheckRe
   if (options_.powerLost && !wasSynced) return {};
   return fail(
       ErrorCode::CorruptMessage,
-      fmt::format("{}/{} is damaged at position {}, and {}. Nothing was changed. Restore the file from a backup. To "
-                  "discard the rest of the log instead, truncate the file to {} bytes and remove the later segments",
-                  log_.directory_, segmentFileName(segment.baseOffset(), ".log"), check.good,
-                  recordsFollow ? "complete records follow" : "the cause is not an interrupted write", check.good));
+      formatted("{}/{} is damaged at position {}, and {}. Nothing was changed. Restore the file from a backup. To "
+                "discard the rest of the log instead, truncate the file to {} bytes and remove the later segments",
+                log_.directory_, segmentFileName(segment.baseOffset(), ".log"), check.good,
+                recordsFollow ? "complete records follow" : "the cause is not an interrupted write", check.good));
 }
 
 Status LogLoader::findLogEnd() {

@@ -1,12 +1,10 @@
 #include "log/meta_properties.h"
 
-#include <fmt/chrono.h>
-#include <fmt/format.h>
-
 #include <charconv>
-#include <ctime>
+#include <chrono>
 #include <filesystem>
 
+#include "base/format.h"
 #include "base/properties.h"
 #include "base/read_text.h"
 
@@ -27,7 +25,7 @@ std::string metaPropertiesPath(const std::string& directory) { return directory 
 
 Result<MetaProperties> parseMetaProperties(const std::string& text, const std::string& path) {
   const auto bad = [&path](std::string_view problem) {
-    return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", path, problem));
+    return fail(ErrorCode::InvalidConfig, formatted("{}: {}", path, problem));
   };
   KLAMM_TRY_ASSIGN(const std::string checked, checkedText(text, path, ErrorCode::InvalidConfig));
   KLAMM_TRY_ASSIGN(const Properties properties, Properties::parse(checked, path));
@@ -53,10 +51,9 @@ Result<MetaProperties> parseMetaProperties(const std::string& text, const std::s
 }
 
 std::string formatMetaProperties(const MetaProperties& properties, std::int64_t nowMillis) {
-  const std::time_t seconds = static_cast<std::time_t>(nowMillis / 1000);
-  return fmt::format("#\n#{:%a %b %d %H:%M:%S} UTC {:%Y}\nnode.id={}\ndirectory.id={}\nversion=1\ncluster.id={}\n",
-                     fmt::gmtime(seconds), fmt::gmtime(seconds), properties.nodeId, properties.directoryId.toString(),
-                     properties.clusterId);
+  const std::chrono::sys_seconds now(std::chrono::seconds(nowMillis / 1000));
+  return formatted("#\n#{:%a %b %d %H:%M:%S UTC %Y}\nnode.id={}\ndirectory.id={}\nversion=1\ncluster.id={}\n", now,
+                   properties.nodeId, properties.directoryId.toString(), properties.clusterId);
 }
 
 Status writeMetaProperties(Disk& disk, const std::string& directory, const MetaProperties& properties,

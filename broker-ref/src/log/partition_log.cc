@@ -16,13 +16,12 @@
 
 #include "log/partition_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <limits>
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "log/log_loader.h"
 #include "log/retention.h"
 #include "record/validate.h"
@@ -41,12 +40,12 @@ namespace {
   // A batch below the log end would give one offset two records.
   if (header.baseOffset < next)
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("{}: offset {} is below the expected {}", name, header.baseOffset, next));
+                formatted("{}: offset {} is below the expected {}", name, header.baseOffset, next));
   // A huge offset could overflow later sums, and a negative delta would move the log end backwards.
   if (header.baseOffset > kMaxOffset || header.lastOffsetDelta < 0)
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("{}: a batch at offset {} with last offset delta {} cannot follow offset {}", name,
-                            header.baseOffset, header.lastOffsetDelta, next));
+                formatted("{}: a batch at offset {} with last offset delta {} cannot follow offset {}", name,
+                          header.baseOffset, header.lastOffsetDelta, next));
   return batch.checkCrc();
 }
 
@@ -143,12 +142,12 @@ bool PartitionLog::noteMarker(Segment& segment, const TransactionMarker& marker,
 
 SequenceVerdict PartitionLog::checkProducer(const StampedBatch& batch, const AppendOptions& options) const {
   // Only clients number their batches. Markers and the coordinators' batches have no sequence to check.
-  if (batch.marker) return {.error = producers_->checkMarker(*batch.marker, options.isV2Marker)};
+  if (batch.marker) return {.error = producers_->checkMarker(*batch.marker, options.isV2Marker).error_or({})};
   SequenceVerdict verdict;
   if (options.origin == AppendOrigin::Client) verdict = producers_->check(batch.header);
   // A retry of a stored batch succeeds even if its transaction has ended since, as in UnifiedLog.
   if (verdict.error || verdict.duplicate) return verdict;
-  return {.error = producers_->checkTransaction(batch.header, options.guard)};
+  return {.error = producers_->checkTransaction(batch.header, options.guard).error_or({})};
 }
 
 void PartitionLog::noteStored(const StampedBatch& batch) {
@@ -220,8 +219,8 @@ AppendResult PartitionLog::appendAsLeader(const Buffer& bytes, const AppendOptio
 
   // An append goes into one segment, so even a new segment could not hold this one.
   if (size > static_cast<std::size_t>(config_.segmentBytes)) {
-    result.error = {ErrorCode::RecordListTooLarge, fmt::format("{}: {} bytes in one append exceed segment.bytes {}",
-                                                               name_, size, config_.segmentBytes)};
+    result.error = {ErrorCode::RecordListTooLarge,
+                    formatted("{}: {} bytes in one append exceed segment.bytes {}", name_, size, config_.segmentBytes)};
     return result;
   }
 
@@ -384,7 +383,7 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
   if (failure_) return fail(failure_);
   // The offset comes from the leader, so it is checked before anything is deleted.
   if (offset < 0 || offset > kMaxOffset)
-    return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
+    return fail(ErrorCode::CorruptMessage, formatted("{}: a log cannot start at offset {}", name_, offset));
 
   // Finish any swap first, or its remaining renames would bring old segments back.
   KLAMM_TRY(finishSwapAbove(0));
@@ -423,8 +422,8 @@ Status PartitionLog::advanceLogStartOffset(std::int64_t offset) {
   if (offset <= logStartOffset_) return {};
   // Records above the high watermark may still be truncated, which would leave the log end below the log start.
   if (offset > highWatermark_) {
-    return fail(ErrorCode::OffsetOutOfRange, fmt::format("{}: the log cannot start at {}, above the high watermark {}",
-                                                         name_, offset, highWatermark_));
+    return fail(ErrorCode::OffsetOutOfRange, formatted("{}: the log cannot start at {}, above the high watermark {}",
+                                                       name_, offset, highWatermark_));
   }
   logStartOffset_ = offset;
   (void)epochs_->truncateFromStart(offset);
@@ -479,7 +478,7 @@ Result<ReadResult> PartitionLog::read(std::int64_t offset, std::size_t maxBytes,
   if (failure_) return fail(failure_);
   if (offset < logStartOffset_ || offset > logEndOffset_) {
     return fail(ErrorCode::OffsetOutOfRange,
-                fmt::format("{}: offset {} is outside [{}, {}]", name_, offset, logStartOffset_, logEndOffset_));
+                formatted("{}: offset {} is outside [{}, {}]", name_, offset, logStartOffset_, logEndOffset_));
   }
 
   ReadResult result{.logStartOffset = logStartOffset_};

@@ -1,10 +1,9 @@
 #include "log/partition_remover.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "log/log_loader.h"
 
 namespace klamm::broker::log {
@@ -51,7 +50,7 @@ Result<std::string> PartitionRemover::moveAway(const LogDirectory& directory, co
                                                const char* suffix) {
   constexpr std::size_t kMaxNameLength = 255;
   const Uuid unique = Uuid::random(*random_);
-  const std::string ending = fmt::format(".{:016x}{:016x}{}", unique.high, unique.low, suffix);
+  const std::string ending = formatted(".{:016x}{:016x}{}", unique.high, unique.low, suffix);
   std::string target = directory.path + "/" + partition.toString().substr(0, kMaxNameLength - ending.size()) + ending;
   checkpointer_.noteRemoved(directory, partition);
   KLAMM_TRY(disk_.rename(directory.pathOf(partition), target));

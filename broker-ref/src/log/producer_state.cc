@@ -1,7 +1,5 @@
 #include "log/producer_state.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -9,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "log/segment.h"
 
 namespace klamm::broker::log {
@@ -38,13 +37,13 @@ BatchMetadata metadataOf(const BatchHeader& batch) {
 
 Error staleEpoch(std::int64_t producerId, std::int16_t epoch, const ProducerEntry& entry) {
   return {ErrorCode::InvalidProducerEpoch,
-          fmt::format("producer {} sent epoch {}, but its current epoch is {}", producerId, epoch, entry.epoch)};
+          formatted("producer {} sent epoch {}, but its current epoch is {}", producerId, epoch, entry.epoch)};
 }
 
 Error outOfOrder(const BatchHeader& batch, std::int32_t expected) {
   return {ErrorCode::OutOfOrderSequenceNumber,
-          fmt::format("producer {} with epoch {} sent sequence {}, expected {}", batch.producerId, batch.producerEpoch,
-                      batch.baseSequence, expected)};
+          formatted("producer {} with epoch {} sent sequence {}, expected {}", batch.producerId, batch.producerEpoch,
+                    batch.baseSequence, expected)};
 }
 
 }  // namespace
@@ -138,30 +137,31 @@ std::uint64_t ProducerStates::beginVerification(std::int64_t producerId, const V
   return current.guard;
 }
 
-Error ProducerStates::checkTransaction(const BatchHeader& batch, std::uint64_t guard) const {
+Status ProducerStates::checkTransaction(const BatchHeader& batch, std::uint64_t guard) const {
   const std::int64_t id = batch.producerId;
   if (const auto found = producers_.find(id); found != producers_.end()) {
-    if (batch.producerEpoch < found->second.epoch) return staleEpoch(id, batch.producerEpoch, found->second);
+    if (batch.producerEpoch < found->second.epoch) return fail(staleEpoch(id, batch.producerEpoch, found->second));
     if (!batch.isTransactional() && found->second.currentTxnFirstOffset >= 0)
-      return {ErrorCode::InvalidTxnState, fmt::format("producer {} wrote outside its open transaction", id)};
+      return fail(ErrorCode::InvalidTxnState, formatted("producer {} wrote outside its open transaction", id));
   }
   if (!batch.isTransactional() || hasOpenTransaction(id, batch.producerEpoch)) return {};
   const auto verifying = verifications_.find(id);
   if (verifying != verifications_.end() && verifying->second.guard == guard) return {};
-  return {ErrorCode::InvalidTxnState, fmt::format("producer {} has no open transaction", id)};
+  return fail(ErrorCode::InvalidTxnState, formatted("producer {} has no open transaction", id));
 }
 
-Error ProducerStates::checkMarker(const TransactionMarker& marker, bool isV2) const {
+Status ProducerStates::checkMarker(const TransactionMarker& marker, bool isV2) const {
   const auto found = producers_.find(marker.producerId);
   if (found == producers_.end()) return {};
   const ProducerEntry& entry = found->second;
   // A v2 marker carries the next transaction's epoch. A duplicate marker must not end that transaction.
   const bool endsNext = isV2 && hasOpenTransaction(marker.producerId, marker.producerEpoch) && entry.epoch != INT16_MAX;
-  if (marker.producerEpoch < entry.epoch || endsNext) return staleEpoch(marker.producerId, marker.producerEpoch, entry);
+  if (marker.producerEpoch < entry.epoch || endsNext)
+    return fail(staleEpoch(marker.producerId, marker.producerEpoch, entry));
   if (marker.coordinatorEpoch >= entry.coordinatorEpoch) return {};
-  return {ErrorCode::TransactionCoordinatorFenced,
-          fmt::format("a marker of producer {} has coordinator epoch {}, but the current one is {}", marker.producerId,
-                      marker.coordinatorEpoch, entry.coordinatorEpoch)};
+  return fail(ErrorCode::TransactionCoordinatorFenced,
+              formatted("a marker of producer {} has coordinator epoch {}, but the current one is {}",
+                        marker.producerId, marker.coordinatorEpoch, entry.coordinatorEpoch));
 }
 
 std::optional<AbortedTransaction> ProducerStates::endTransaction(const TransactionMarker& marker, std::int64_t offset) {

@@ -104,9 +104,9 @@ class ProducerStates {
   /// Starts a verification or joins the current one, and returns its guard. A transaction marker invalidates the guard.
   [[nodiscard]] std::uint64_t beginVerification(std::int64_t producerId, const Verification& wanted);
   /// Succeeds if the batch is part of the producer's open transaction, is allowed to start one, or does not need one.
-  [[nodiscard]] Error checkTransaction(const record::BatchHeader& batch, std::uint64_t guard) const;
+  [[nodiscard]] Status checkTransaction(const record::BatchHeader& batch, std::uint64_t guard) const;
   /// Rejects the markers of deposed coordinators and of earlier transactions.
-  [[nodiscard]] Error checkMarker(const TransactionMarker& marker, bool isV2) const;
+  [[nodiscard]] Status checkMarker(const TransactionMarker& marker, bool isV2) const;
   /// Records a stored marker after update(). Returns the transaction that it aborts, if any.
   [[nodiscard]] std::optional<AbortedTransaction> endTransaction(const TransactionMarker& marker, std::int64_t offset);
   /// Voids the producer's verification after a marker, unless it is for a later v2 transaction.

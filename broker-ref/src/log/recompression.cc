@@ -1,8 +1,8 @@
 #include "log/recompression.h"
 
-#include <fmt/format.h>
-
 #include <vector>
+
+#include "base/format.h"
 
 namespace klamm::broker::log {
 
@@ -17,7 +17,7 @@ Result<record::RecordBatchView> recompress(const record::RecordBatchView& batch,
                                            std::size_t maxRecordBytes) {
   KLAMM_TRY_ASSIGN(const record::RecordReader records, batch.records(maxRecordBytes));
   if (records.bytes().size() > maxRecordBytes)
-    return fail(ErrorCode::MessageTooLarge, fmt::format("the records are larger than {} bytes", maxRecordBytes));
+    return fail(ErrorCode::MessageTooLarge, formatted("the records are larger than {} bytes", maxRecordBytes));
   std::vector<std::byte> bytes(BatchHeader::kSize);
   KLAMM_TRY(compress::compress(target, records.bytes(), bytes));
   bytes.shrink_to_fit();  // the codec has made room for the worst case

@@ -1,13 +1,12 @@
 #include "log/segment.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
 #include <limits>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "log/batch_scanner.h"
 #include "log/validator.h"
 
@@ -16,7 +15,7 @@ namespace klamm::broker::log {
 using record::BatchHeader;
 
 std::string segmentFileName(std::int64_t baseOffset, std::string_view suffix) {
-  return fmt::format("{:020}{}", baseOffset, suffix);
+  return formatted("{:020}{}", baseOffset, suffix);
 }
 
 std::optional<std::int64_t> offsetOfFileName(std::string_view name, std::string_view suffix) {
@@ -313,10 +312,10 @@ Result<std::int64_t> Segment::readNextOffset() {
     return true;
   }));
   // Data appended after a partial batch would be unreachable.
-  if (end != size_) return fail(ErrorCode::CorruptMessage, fmt::format("at position {}: incomplete batch", end));
+  if (end != size_) return fail(ErrorCode::CorruptMessage, formatted("at position {}: incomplete batch", end));
   // No checksum covers the base offset. Appending from a lower one would reuse the offsets of earlier segments.
   if (next <= baseOffset_)
-    return fail(ErrorCode::CorruptMessage, fmt::format("the last batch of segment {} has a lower offset", baseOffset_));
+    return fail(ErrorCode::CorruptMessage, formatted("the last batch of segment {} has a lower offset", baseOffset_));
   return next;
 }
 

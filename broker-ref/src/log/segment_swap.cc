@@ -1,11 +1,10 @@
 #include "log/segment_swap.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <set>
 
+#include "base/format.h"
 #include "log/segment.h"
 
 namespace klamm::broker::log {
@@ -41,9 +40,9 @@ constexpr const char* kSwappedFiles[] = {".txnindex", ".timeindex", ".index", ".
   if (!read && read.error().code() != ErrorCode::CorruptMessage) return fail(read.error());
   if (scanned == size) return end;
   return fail(ErrorCode::CorruptMessage,
-              fmt::format("{} is damaged at position {}. Nothing was changed. Restore the partition from a backup, or, "
-                          "if it has no \".deleted\" files and still has all old segments, remove its \".swap\" files",
-                          segment.paths().front(), scanned));
+              formatted("{} is damaged at position {}. Nothing was changed. Restore the partition from a backup, or, "
+                        "if it has no \".deleted\" files and still has all old segments, remove its \".swap\" files",
+                        segment.paths().front(), scanned));
 }
 
 /// Returns the segments whose offsets the ".log.swap" files cover.

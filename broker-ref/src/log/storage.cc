@@ -1,9 +1,8 @@
 #include "log/storage.h"
 
-#include <fmt/format.h>
-
 #include <optional>
 
+#include "base/format.h"
 #include "log/meta_properties.h"
 
 namespace klamm::broker::log {
@@ -34,13 +33,13 @@ namespace {
     if (isLeftByFirstStart(entry.name)) continue;
     if (!hasProperties)
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("data directory {} contains {} but no meta.properties: it is not a Kafka data directory",
-                              directory, entry.name));
+                  formatted("data directory {} contains {} but no meta.properties: it is not a Kafka data directory",
+                            directory, entry.name));
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("{} is empty, but the directory contains {}. Write these three lines to it: version=1, "
-                            "node.id=<id of this node>, cluster.id=<22 characters, the same in every log directory>. "
-                            "A voter of a dynamic quorum also needs directory.id=<its id in the voter set>",
-                            metaPropertiesPath(directory), entry.name));
+                formatted("{} is empty, but the directory contains {}. Write these three lines to it: version=1, "
+                          "node.id=<id of this node>, cluster.id=<22 characters, the same in every log directory>. "
+                          "A voter of a dynamic quorum also needs directory.id=<its id in the voter set>",
+                          metaPropertiesPath(directory), entry.name));
   }
   return std::nullopt;
 }
@@ -48,15 +47,14 @@ namespace {
 [[nodiscard]] Status checkOwner(const std::string& directory, const MetaProperties& found, std::int32_t nodeId,
                                 const std::string& clusterId) {
   if (found.nodeId != nodeId) {
-    return fail(
-        ErrorCode::InvalidConfig,
-        fmt::format("data directory {} belongs to node {}, not to node {}: set node.id or use another directory",
-                    directory, found.nodeId, nodeId));
+    return fail(ErrorCode::InvalidConfig,
+                formatted("data directory {} belongs to node {}, not to node {}: set node.id or use another directory",
+                          directory, found.nodeId, nodeId));
   }
   if (!clusterId.empty() && found.clusterId != clusterId) {
     return fail(ErrorCode::InconsistentClusterId,
-                fmt::format("data directory {} belongs to cluster {}, but the others belong to cluster {}", directory,
-                            found.clusterId, clusterId));
+                formatted("data directory {} belongs to cluster {}, but the others belong to cluster {}", directory,
+                          found.clusterId, clusterId));
   }
   return {};
 }
@@ -94,8 +92,8 @@ Result<StorageIdentity> openStorage(Disk& disk, const std::vector<std::string>& 
   }
   if (!clusterId.empty() && !identity.clusterId.empty() && identity.clusterId != clusterId) {
     return fail(ErrorCode::InconsistentClusterId,
-                fmt::format("data directory {} belongs to cluster {}, not to cluster {}", directories.front(),
-                            identity.clusterId, clusterId));
+                formatted("data directory {} belongs to cluster {}, not to cluster {}", directories.front(),
+                          identity.clusterId, clusterId));
   }
   if (identity.clusterId.empty()) identity.clusterId = clusterId;
   identity.formatted = !found.front();

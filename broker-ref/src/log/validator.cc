@@ -1,12 +1,11 @@
 #include "log/validator.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <optional>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "log/recompression.h"
 #include "record/validate.h"
 
@@ -35,22 +34,22 @@ Result<std::optional<std::size_t>> sizeOfFirst(BytesView bytes) {
   if (bytes.size() < BatchHeader::kLogOverhead) return std::nullopt;
   const auto length = loadBigEndian<std::int32_t>(bytes.data() + 8);
   if (length < static_cast<std::int32_t>(kMinMessageSize))
-    return fail(ErrorCode::CorruptMessage, fmt::format("invalid batch length of {} bytes", length));
+    return fail(ErrorCode::CorruptMessage, formatted("invalid batch length of {} bytes", length));
   if (bytes.size() <= kMagicAt) return std::nullopt;
   const auto magic = static_cast<std::int8_t>(bytes[kMagicAt]);
   if (magic < 0 || magic > BatchHeader::kMagic)
-    return fail(ErrorCode::CorruptMessage, fmt::format("invalid batch magic {}", magic));
+    return fail(ErrorCode::CorruptMessage, formatted("invalid batch magic {}", magic));
   const std::size_t size = BatchHeader::kLogOverhead + static_cast<std::size_t>(length);
   return bytes.size() < size ? std::nullopt : std::optional<std::size_t>(size);
 }
 
 /// The header checks that Kafka applies to a client batch before reading its records.
-Error checkClientBatch(const BatchHeader& header, std::string_view name) {
+Status checkClientBatch(const BatchHeader& header, std::string_view name) {
   if (header.isTransactional() && !header.hasProducerId())
-    return {ErrorCode::InvalidRecord, fmt::format("{}: a transactional batch has no producer id", name)};
+    return fail(ErrorCode::InvalidRecord, formatted("{}: a transactional batch has no producer id", name));
   if (header.baseOffset != 0)
-    return {ErrorCode::InvalidRecord,
-            fmt::format("{}: a produced batch must start at offset 0, not at {}", name, header.baseOffset)};
+    return fail(ErrorCode::InvalidRecord,
+                formatted("{}: a produced batch must start at offset 0, not at {}", name, header.baseOffset));
   return {};
 }
 
@@ -74,7 +73,7 @@ std::vector<RecordError> collectRecordErrors(const RecordBatchView& batch, const
     if (index == verdict.badRecord && (isTimestampError || keyless))
       errors.push_back({index, verdict.error.context()});
     else if (tooNew)
-      errors.push_back({index, fmt::format("timestamp {} is out of range", record.timestamp)});
+      errors.push_back({index, formatted("timestamp {} is out of range", record.timestamp)});
     else if (keyless)
       errors.push_back({index, "a compacted topic requires a key in every record"});
   }
@@ -101,10 +100,10 @@ void clearDeleteHorizon(StampedBatch& batch) {
   batch.crcChanged = true;
 }
 
-Error checkSize(const RecordBatchView& batch, const LogConfig& config, std::string_view name) {
+Status checkSize(const RecordBatchView& batch, const LogConfig& config, std::string_view name) {
   if (batch.sizeInBytes() <= static_cast<std::size_t>(config.maxMessageBytes)) return {};
-  return {ErrorCode::MessageTooLarge, fmt::format("{}: a batch of {} bytes exceeds max.message.bytes {}", name,
-                                                  batch.sizeInBytes(), config.maxMessageBytes)};
+  return fail(ErrorCode::MessageTooLarge, formatted("{}: a batch of {} bytes exceeds max.message.bytes {}", name,
+                                                    batch.sizeInBytes(), config.maxMessageBytes));
 }
 
 /// Returns a valid client batch in the topic's codec. As in Kafka, a batch that has this codec keeps its level.
@@ -121,21 +120,20 @@ Result<RecordBatchView> inTopicCodec(const RecordBatchView& batch, const AppendO
   auto converted = recompress(batch, *target, limit);
   if (!converted) {
     isUnfinished = isOnLoop && converted.error().code() == ErrorCode::MessageTooLarge;
-    return fail(converted.error().code(), fmt::format("{}: cannot recompress: {}", name, converted.error().context()));
+    return fail(converted.error().code(), formatted("{}: cannot recompress: {}", name, converted.error().context()));
   }
-  if (Error error = checkSize(*converted, config, name)) return fail(std::move(error));
+  KLAMM_TRY(checkSize(*converted, config, name));
   return converted;
 }
 
-Error validateOne(const RecordBatchView& batch, const AppendOptions& options, const LogConfig& config,
-                  std::string_view name, BatchValidation& out) {
+Status validateOne(const RecordBatchView& batch, const AppendOptions& options, const LogConfig& config,
+                   std::string_view name, BatchValidation& out) {
   const BatchHeader& header = batch.header();
   const bool fromClient = options.origin == AppendOrigin::Client;
-  if (fromClient)
-    if (Error error = checkClientBatch(header, name)) return error;
+  if (fromClient) KLAMM_TRY(checkClientBatch(header, name));
   // A topic's limits must never keep a transaction from ending.
   if (options.origin != AppendOrigin::RaftLeader && (fromClient || !isMarker(header)))
-    if (Error error = checkSize(batch, config, name)) return error;
+    KLAMM_TRY(checkSize(batch, config, name));
   const std::uint64_t cleanable = config.compact ? maxRewrittenBytes(config.maxMessageBytes) : UINT64_MAX;
   const record::ValidationRules rules{
       .requiresKey = config.compact && fromClient,
@@ -150,12 +148,12 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
   if (verdict.error) {
     out.isUnfinished = verdict.isUnfinished;
     if (!out.isUnfinished) out.recordErrors = collectRecordErrors(batch, rules, verdict, out.isUnfinished);
-    return {verdict.error.code(), fmt::format("{}: {}", name, verdict.error.context())};
+    return fail(verdict.error.code(), formatted("{}: {}", name, verdict.error.context()));
   }
   StampedBatch stamped{.bytes = batch.bytes(), .header = header, .marker = TransactionMarker::of(batch)};
   if (fromClient) {
     const auto stored = inTopicCodec(batch, options, config, name, out.isUnfinished);
-    if (!stored) return stored.error();
+    if (!stored) return fail(stored.error());
     stamped.bytes = stored->bytes();
     stamped.header = stored->header();
     clearDeleteHorizon(stamped);
@@ -182,20 +180,20 @@ BatchValidation validateForAppend(const Buffer& bytes, const AppendOptions& opti
                                   std::string_view name) {
   BatchValidation out;
   if (options.parsed != nullptr) {
-    out.error = validateOne(*options.parsed, options, config, name, out);
+    out.error = validateOne(*options.parsed, options, config, name, out).error_or({});
   } else if (options.origin == AppendOrigin::Client) {
     const auto batch = onlyBatch(bytes);
-    out.error = batch ? validateOne(*batch, options, config, name, out) : batch.error();
+    out.error = batch ? validateOne(*batch, options, config, name, out).error_or({}) : batch.error();
   } else {
     record::BatchReader reader(bytes);
     while (!out.error) {
       const auto batch = reader.next();
       if (!batch) out.error = batch.error();
       if (!batch || !*batch) break;
-      out.error = validateOne(**batch, options, config, name, out);
+      out.error = validateOne(**batch, options, config, name, out).error_or({});
     }
     if (!out.error && (!reader.rest().empty() || out.batches.empty()))
-      out.error = Error(ErrorCode::InvalidRecord, fmt::format("{}: no complete batch to append", name));
+      out.error = Error(ErrorCode::InvalidRecord, formatted("{}: no complete batch to append", name));
   }
   if (out.error) out.batches.clear();
   return out;

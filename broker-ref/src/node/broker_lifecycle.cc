@@ -1,11 +1,10 @@
 #include "node/broker_lifecycle.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "image/features.h"
 
 namespace klamm::broker {
@@ -23,7 +22,7 @@ constexpr auto kWarnInterval = std::chrono::minutes(1);
   for (const auto& [name, level] : image.features()) {
     const std::int16_t highest = image::supportedLevels(name).max;
     if (level <= highest) continue;
-    return fmt::format(
+    return formatted(
         "the cluster uses {0}={1}, but this broker supports only levels up to {2}. Lower it with "
         "'klamm features --bootstrap-controller HOST:PORT downgrade --feature {0}={2}'",
         name, level, highest);
@@ -45,12 +44,12 @@ constexpr auto kWarnInterval = std::chrono::minutes(1);
 }
 
 [[nodiscard]] std::string whyLost(std::int32_t id, const image::BrokerImage* successor) {
-  if (successor == nullptr) return fmt::format("broker {} was unregistered, or replaced by another process", id);
+  if (successor == nullptr) return formatted("broker {} was unregistered, or replaced by another process", id);
   const auto& endpoints = successor->endpoints;
   const std::string addressSuffix =
-      endpoints.empty() ? "" : fmt::format(" at {}:{}", endpoints[0].host, endpoints[0].port);
-  return fmt::format("another process{} has replaced this one as broker {}; this one's log directories are out of date",
-                     addressSuffix, id);
+      endpoints.empty() ? "" : formatted(" at {}:{}", endpoints[0].host, endpoints[0].port);
+  return formatted("another process{} has replaced this one as broker {}; this one's log directories are out of date",
+                   addressSuffix, id);
 }
 
 }  // namespace
@@ -76,8 +75,8 @@ void BrokerLifecycle::onDirectoryFailed() {
 
 void BrokerLifecycle::onDirectoryTimeout() {
   fail(ErrorCode::RequestTimedOut,
-       fmt::format("cannot report a failed log directory to the controller (tried for log.dir.failure.timeout.ms={})",
-                   std::chrono::duration_cast<Millis>(options_.directoryFailureTimeout).count()));
+       formatted("cannot report a failed log directory to the controller (tried for log.dir.failure.timeout.ms={})",
+                 std::chrono::duration_cast<Millis>(options_.directoryFailureTimeout).count()));
 }
 
 void BrokerLifecycle::onLeaderChanged() {

@@ -1,9 +1,8 @@
 #include "node/controller_channel.h"
 
-#include <fmt/format.h>
-
 #include <memory>
 
+#include "base/format.h"
 #include "protocol/field_versions.h"
 #include "raft/quorum_wire.h"
 
@@ -34,9 +33,9 @@ std::string ControllerChannel::failures() {
   const auto add = [&](std::int32_t node, const std::string& name) {
     Error reason = peers_.network().status(node, client::Channel::Coordinator).lastFailure;
     if (!reason) reason = peers_.network().status(node, client::Channel::Fetch).lastFailure;
-    if (reason) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, describeFailure(reason));
+    if (reason) all += formatted("{}{}: {}", all.empty() ? "" : "; ", name, describeFailure(reason));
   };
-  for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, fmt::format("node {}", voter.id));
+  for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, formatted("node {}", voter.id));
   std::int32_t bootstrapId = -1;
   for (const net::Endpoint& server : options_.peers.bootstrapServers) {
     add(bootstrapId, server.toString());

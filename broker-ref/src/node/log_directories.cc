@@ -1,9 +1,8 @@
 #include "node/log_directories.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "config/node_config.h"
 #include "log/directory_names.h"
 
@@ -23,7 +22,7 @@ Status LogDirectories::open() {
 /// expected place, any directory might hold it.
 bool LogDirectories::omitFailed(std::vector<std::string>& directories, const std::string& metadataPath) {
   logs.reset();
-  const auto hasMetadata = options_.disk.exists(fmt::format("{}/{}-0", metadataPath, kMetadataPartition.topic));
+  const auto hasMetadata = options_.disk.exists(formatted("{}/{}-0", metadataPath, kMetadataPartition.topic));
   if (!hasMetadata || !*hasMetadata) return false;
   const std::size_t before = directories.size();
   for (const DiskFailures::Failure& failed : failures_.take()) {
@@ -54,9 +53,9 @@ Status LogDirectories::open(std::vector<std::string> directories, const std::str
     if (!isFormatted) {
       return fail(
           ErrorCode::InvalidConfig,
-          fmt::format("data directory {} is not formatted. All nodes of a cluster need the same id: run 'klamm storage "
-                      "random-uuid' once, then 'klamm storage format --cluster-id ID --config FILE' on each node",
-                      directories.front()));
+          formatted("data directory {} is not formatted. All nodes of a cluster need the same id: run 'klamm storage "
+                    "random-uuid' once, then 'klamm storage format --cluster-id ID --config FILE' on each node",
+                    directories.front()));
     }
   }
   KLAMM_TRY_ASSIGN(logs, log::LogManager::open(settings));
@@ -80,27 +79,27 @@ Status LogDirectories::checkMetadataPlace() const {
     if (&directory == &expected || !directory.partitions.contains(kMetadataPartition)) continue;
     if (isInPlace)
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("both {} and {} hold a metadata log: move the outdated {} away. Nothing was changed",
-                              expected.path, directory.path, kMetadataPartition.toString()));
+                  formatted("both {} and {} hold a metadata log: move the outdated {} away. Nothing was changed",
+                            expected.path, directory.path, kMetadataPartition.toString()));
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("{0} holds a metadata log, but it is expected in {1}: set metadata.log.dir={0}. Nothing "
-                            "was changed",
-                            directory.path, expected.path));
+                formatted("{0} holds a metadata log, but it is expected in {1}: set metadata.log.dir={0}. Nothing "
+                          "was changed",
+                          directory.path, expected.path));
   }
   if (isInPlace || !isSoleVoter_) return {};
   if (partitions > 0)
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("the log directories hold {} partitions, but {} holds no metadata log for them: set "
-                            "metadata.log.dir to the directory of {}-0. {} instead. Nothing was changed",
-                            partitions, expected.path, kMetadataPartition.topic, kAdviceToRejoin));
+                formatted("the log directories hold {} partitions, but {} holds no metadata log for them: set "
+                          "metadata.log.dir to the directory of {}-0. {} instead. Nothing was changed",
+                          partitions, expected.path, kMetadataPartition.topic, kAdviceToRejoin));
   // The lost log may have added voters. A second quorum with their cluster id could overwrite their logs.
   for (const log::LogDirectory& directory : logs->directories()) {
     KLAMM_TRY_ASSIGN(const bool wasUsed, options_.disk.exists(directory.path + log::kRecoveryPoints));
     if (wasUsed)
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("this node has run before, but {} holds no metadata log. {}. If there is no other "
-                              "controller, restore the log from a backup. Nothing was changed",
-                              expected.path, kAdviceToRejoin));
+                  formatted("this node has run before, but {} holds no metadata log. {}. If there is no other "
+                            "controller, restore the log from a backup. Nothing was changed",
+                            expected.path, kAdviceToRejoin));
   }
   return {};
 }

@@ -1,9 +1,8 @@
 #include "node/node.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "base/format.h"
 #include "controller/configs_control.h"
 #include "controller/scram_control.h"
 #include "node/node_components.h"
@@ -19,11 +18,10 @@ Result<bool> isAlone(NodeComponents& components) {
   if (!components.quorum.isBroker || !quorum.isSoleVoter() || quorum.abstains()) return false;
   KLAMM_TRY_ASSIGN(const bool knowsOthers, components.controller->knowsOtherNodes());
   if (!knowsOthers || components.channel) return !knowsOthers;
-  return fail(
-      ErrorCode::InvalidConfig,
-      fmt::format("data directory {} belongs to a cluster of several nodes, so this node cannot run alone: start "
-                  "it with its properties file, which names a controller listener",
-                  components.logs->metadataDirectory().path));
+  return fail(ErrorCode::InvalidConfig,
+              formatted("data directory {} belongs to a cluster of several nodes, so this node cannot run alone: start "
+                        "it with its properties file, which names a controller listener",
+                        components.logs->metadataDirectory().path));
 }
 
 /// Opens the node's files, and returns isAlone(). A start that is rejected here keeps the marks of a clean shutdown, so

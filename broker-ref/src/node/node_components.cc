@@ -1,11 +1,10 @@
 #include "node/node_components.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "config/node_config.h"
 #include "controller/configs_control.h"
 #include "controller/effective_config.h"
@@ -82,9 +81,9 @@ Status NodeComponents::openMetadata() {
   if (quorum.isSoleVoter() && metadata->end().offset == 0 && (settings.wasUsed || wouldStartOver)) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
-        fmt::format("the metadata log in {} is empty, but this node has run before. {}. If no other controller "
-                    "has the log, restore it from a backup. Nothing was changed",
-                    settings.directory, kAdviceToRejoin));
+        formatted("the metadata log in {} is empty, but this node has run before. {}. If no other controller "
+                  "has the log, restore it from a backup. Nothing was changed",
+                  settings.directory, kAdviceToRejoin));
   }
   // Not earlier: a rejected start must keep the old recovery point, so that the next one is rejected too.
   logs->setMetadataLog(&metadata->partitionLog());
@@ -123,9 +122,9 @@ Status NodeComponents::openQuorum() {
   if (channel) {
     channel->attach(*raft);
   } else if (!raft->core().isSoleVoter() || raft->core().abstains() || !quorum.isBroker) {
-    return klamm::fail(ErrorCode::InvalidConfig, fmt::format("node {} is a controller that other nodes must reach: "
-                                                             "name one of its listeners in controller.listener.names",
-                                                             nodeId));
+    return klamm::fail(ErrorCode::InvalidConfig, formatted("node {} is a controller that other nodes must reach: "
+                                                           "name one of its listeners in controller.listener.names",
+                                                           nodeId));
   }
   controller = std::make_unique<controller::QuorumController>(
       controller::QuorumController::Options{.nodeId = nodeId,

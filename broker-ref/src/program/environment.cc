@@ -1,8 +1,5 @@
 #include "program/environment.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -10,6 +7,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/format.h"
 #include "base/properties.h"
 #include "base/read_text.h"
 #include "base/text.h"
@@ -54,8 +52,8 @@ void deriveListeners(Variables& variables) {
   std::string& listeners = variables["KAFKA_LISTENERS"];
   if (!listeners.empty()) return;
   for (const std::string& entry : splitList(advertised))
-    listeners += fmt::format("{}{}://0.0.0.0:{}", listeners.empty() ? "" : ",", entry.substr(0, entry.find(':')),
-                             entry.substr(entry.rfind(':') + 1));
+    listeners += formatted("{}{}://0.0.0.0:{}", listeners.empty() ? "" : ",", entry.substr(0, entry.find(':')),
+                           entry.substr(entry.rfind(':') + 1));
 }
 
 /// Takes the variables that name a store, or a file with a password.
@@ -72,7 +70,7 @@ void deriveListeners(Variables& variables) {
     if (file.empty()) continue;
     Result<std::string> value = (std::filesystem::path("/etc/kafka/secrets") / file).string();
     if (key.ends_with(".password")) value = readText(*value, ErrorCode::InvalidConfig);
-    if (!value) return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", name, value.error().context()));
+    if (!value) return fail(ErrorCode::InvalidConfig, formatted("{}: {}", name, value.error().context()));
     entries.emplace_back(key, trimmed(*value));
   }
   return entries;
@@ -109,7 +107,7 @@ void deriveListeners(Variables& variables) {
   for (const auto& [name, value] : jaas.options) {
     if (value.find('}', value.find("${")) == std::string::npos) continue;
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("the JAAS file in KAFKA_OPTS: klamm-broker does not expand ${{...}} in {}", name));
+                formatted("the JAAS file in KAFKA_OPTS: klamm-broker does not expand ${{...}} in {}", name));
   }
   return {};
 }
@@ -119,7 +117,7 @@ void deriveListeners(Variables& variables) {
   const auto file = readText(path, ErrorCode::InvalidConfig);
   if (!file) return fail(ErrorCode::InvalidConfig, "the JAAS file in KAFKA_OPTS: " + file.error().context());
   auto sections = security::parseJaasFile(*file);
-  if (!sections) return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", path, sections.error().context()));
+  if (!sections) return fail(ErrorCode::InvalidConfig, formatted("{}: {}", path, sections.error().context()));
   KLAMM_TRY_ASSIGN(const auto node, config::makeExpanded(entries));
   KLAMM_TRY_ASSIGN(const auto listeners, config::allListenersOf(node));
   std::vector<std::string> names = config::controllerListenerNamesOf(node);
@@ -188,7 +186,7 @@ Status addEnvironment(const char* const* variables, const Entries& overrides, En
   }
   if (!ignored.empty())
     warnings.push_back(
-        fmt::format("the JVM and Log4j options in these variables have no effect: {}", fmt::join(ignored, ", ")));
+        formatted("the JVM and Log4j options in these variables have no effect: {}", joinedWith(ignored, ", ")));
   entries.insert(entries.end(), secrets.begin(), secrets.end());
   entries.insert(entries.end(), overrides.begin(), overrides.end());
   const Entries defaults = defaultsFor(entries);

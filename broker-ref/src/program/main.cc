@@ -1,8 +1,6 @@
 // klamm-broker: a Kafka-compatible broker in one process.
 
 #include <fcntl.h>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -25,6 +23,7 @@
 #include "async_log.h"
 #include "base/clock.h"
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/properties.h"
 #include "base/time_text.h"
 #include "broker.h"
@@ -113,7 +112,7 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
 [[nodiscard]] klamm::Log logTo(klamm::broker::AsyncLog& lines, const std::string& prefix) {
   return klamm::Log([&lines, prefix](klamm::LogLevel level, std::string_view line) {
     const std::string time = klamm::localTimeText(klamm::systemClock().wallMillis());
-    lines.write(level, fmt::format("[{}] {} {}{}", time, levelName(level), prefix, line));
+    lines.write(level, klamm::formatted("[{}] {} {}{}", time, levelName(level), prefix, line));
   });
 }
 
@@ -130,12 +129,13 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     const std::size_t erased = std::erase_if(entries, [key](const auto& entry) { return entry.first == key; });
     if (erased > 0) dropped.push_back(key);
   }
-  if (!dropped.empty()) warnings.push_back(fmt::format("--port replaces these settings: {}", fmt::join(dropped, ", ")));
-  entries.emplace_back("listeners", fmt::format("PLAINTEXT://localhost:{}", port));
-  entries.emplace_back("advertised.listeners", fmt::format("PLAINTEXT://:{}", port));  // the address, not the name
+  if (!dropped.empty())
+    warnings.push_back(klamm::formatted("--port replaces these settings: {}", klamm::joinedWith(dropped, ", ")));
+  entries.emplace_back("listeners", klamm::formatted("PLAINTEXT://localhost:{}", port));
+  entries.emplace_back("advertised.listeners", klamm::formatted("PLAINTEXT://:{}", port));  // the address, not the name
   if (before.isSet("listener.security.protocol.map"))  // an entry of the user comes later and wins
     entries.emplace_back("listener.security.protocol.map",
-                         fmt::format("PLAINTEXT:PLAINTEXT,{}", before.text("listener.security.protocol.map")));
+                         klamm::formatted("PLAINTEXT:PLAINTEXT,{}", before.text("listener.security.protocol.map")));
   return {};
 }
 
@@ -186,7 +186,8 @@ class TemporaryDirectory {
     const auto base = std::filesystem::temp_directory_path(error);
     std::string name = (error ? std::filesystem::path("/tmp") : base) / "klamm-broker-XXXXXX";
     if (::mkdtemp(name.data()) == nullptr)
-      return klamm::fail(klamm::ErrorCode::IoFailed, fmt::format("cannot create the temporary directory {}", name));
+      return klamm::fail(klamm::ErrorCode::IoFailed,
+                         klamm::formatted("cannot create the temporary directory {}", name));
     path_ = name;
     return {};
   }
@@ -205,9 +206,9 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   const auto show = [&lines](std::string_view line) { lines.write(klamm::LogLevel::Info, line); };
   show("");
   show("In another terminal:");
-  show(fmt::format("  klamm topics --bootstrap-server {} --create --topic orders --partitions 3", address));
-  show(fmt::format("  klamm console-producer --bootstrap-server {} --topic orders", address));
-  show(fmt::format("  klamm console-consumer --bootstrap-server {} --topic orders --from-beginning", address));
+  show(klamm::formatted("  klamm topics --bootstrap-server {} --create --topic orders --partitions 3", address));
+  show(klamm::formatted("  klamm console-producer --bootstrap-server {} --topic orders", address));
+  show(klamm::formatted("  klamm console-consumer --bootstrap-server {} --topic orders --from-beginning", address));
   show("Ctrl-C stops the broker.");
   show("");
 }
@@ -223,13 +224,14 @@ void announceAsKafka(bool isBroker) {
   // --port would drop the configured listeners, and with them TLS and the connection to the other nodes.
   const bool hasListeners = options.config.isSet("listeners") && !arguments.port;
   const klamm::ConfigEntries entries = options.config.entries();
-  auto bound = Broker::bind(std::move(options)).map_error([&](const klamm::Error& error) {
+  auto bound = Broker::bind(std::move(options)).transform_error([&](const klamm::Error& error) {
     return klamm::hideExpanded(entries, error);
   });
   if (bound || bound.error().context().find(std::strerror(EADDRINUSE)) == std::string::npos) return bound;
-  return klamm::fail(bound.error().code(), fmt::format("{}; another broker may be running. {}", bound.error().context(),
-                                                       hasListeners ? "Stop it, or change the port in listeners"
-                                                                    : "--port 0 picks a free port"));
+  return klamm::fail(
+      bound.error().code(),
+      klamm::formatted("{}; another broker may be running. {}", bound.error().context(),
+                       hasListeners ? "Stop it, or change the port in listeners" : "--port 0 picks a free port"));
 }
 
 [[nodiscard]] klamm::Status serve(const Arguments& arguments, klamm::broker::AsyncLog& lines) {
@@ -351,7 +353,7 @@ int main(int argc, char** argv, char** variables) {
   if (const klamm::Status served = serve(arguments, lines); !served) {
     const klamm::Error& error = served.error();
     lines.write(klamm::LogLevel::Error,
-                fmt::format("klamm-broker: {}", error.context().empty() ? error.message() : error.context()));
+                klamm::formatted("klamm-broker: {}", error.context().empty() ? error.message() : error.context()));
     return 1;
   }
   return 0;

@@ -1,9 +1,9 @@
 #include "program/quorum_check.h"
 
-#include <fmt/format.h>
-
 #include <cctype>
 #include <string>
+
+#include "base/format.h"
 
 namespace klamm::broker {
 
@@ -19,13 +19,13 @@ Status refuseForeignQuorum(const config::BrokerConfig& config, bool usesVariable
   for (const auto& [key, value] : config.entries()) {
     if (usesVariables && key.starts_with("cfg."))
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("{} is for Bitnami's image: replace KAFKA_CFG_ with KAFKA_ in all variables", name(key)));
+                  formatted("{} is for Bitnami's image: replace KAFKA_CFG_ with KAFKA_ in all variables", name(key)));
     if (key == "zookeeper.connect" && !value.empty())
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("ZooKeeper is not supported. For a single node, remove {}. For several nodes, replace it "
-                              "with {}, {}, {} and a controller listener in {}",
-                              name(key), name("process.roles"), name("controller.quorum.voters"),
-                              name("controller.listener.names"), name("listeners")));
+                  formatted("ZooKeeper is not supported. For a single node, remove {}. For several nodes, replace it "
+                            "with {}, {}, {} and a controller listener in {}",
+                            name(key), name("process.roles"), name("controller.quorum.voters"),
+                            name("controller.listener.names"), name("listeners")));
   }
   return {};
 }

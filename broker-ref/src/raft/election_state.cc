@@ -9,9 +9,9 @@
 
 #include "raft/election_state.h"
 
-#include <fmt/format.h>
-
 #include <nlohmann/json.hpp>
+
+#include "base/format.h"
 
 namespace klamm::broker::raft {
 
@@ -41,11 +41,11 @@ Result<ElectionState> ElectionState::fromJson(std::string_view text) {
   const auto number = [&json](const char* name, std::int32_t lowest) -> Result<std::int32_t> {
     const auto found = json.find(name);
     if (found == json.end() || !found->is_number_integer()) {
-      return fail(ErrorCode::MalformedResponse, fmt::format("quorum-state: {} is missing or not a number", name));
+      return fail(ErrorCode::MalformedResponse, formatted("quorum-state: {} is missing or not a number", name));
     }
     const auto value = found->get<std::int64_t>();
     if (value < lowest || value > INT32_MAX)
-      return fail(ErrorCode::MalformedResponse, fmt::format("quorum-state: {} is out of range", name));
+      return fail(ErrorCode::MalformedResponse, formatted("quorum-state: {} is out of range", name));
     return static_cast<std::int32_t>(value);
   };
 
@@ -54,7 +54,7 @@ Result<ElectionState> ElectionState::fromJson(std::string_view text) {
   ElectionState state;
   KLAMM_TRY_ASSIGN(const std::int32_t version, number("data_version", 0));
   if (version != 0 && version != 1)
-    return fail(ErrorCode::MalformedResponse, fmt::format("quorum-state: unknown data_version {}", version));
+    return fail(ErrorCode::MalformedResponse, formatted("quorum-state: unknown data_version {}", version));
 
   // An id of -1 means that there is no leader, or no vote.
   KLAMM_TRY_ASSIGN(state.leaderId, number("leaderId", -1));

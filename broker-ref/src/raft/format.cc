@@ -1,10 +1,9 @@
 #include "raft/format.h"
 
-#include <fmt/format.h>
-
 #include <filesystem>
 #include <utility>
 
+#include "base/format.h"
 #include "log/storage.h"
 #include "raft/scram_record.h"
 
@@ -21,12 +20,12 @@ Result<std::vector<NodeDirectory>> readDirectories(log::Disk& disk, const std::v
     KLAMM_TRY_ASSIGN(const std::string text, disk.readText(file));
     KLAMM_TRY_ASSIGN(directory.owner, log::parseMetaProperties(text, file));
     if (directory.owner->clusterId != clusterId) {
-      return fail(ErrorCode::InconsistentClusterId, fmt::format("Invalid cluster.id in: {}. Expected {}, but read {}",
-                                                                file, clusterId, directory.owner->clusterId));
+      return fail(ErrorCode::InconsistentClusterId, formatted("Invalid cluster.id in: {}. Expected {}, but read {}",
+                                                              file, clusterId, directory.owner->clusterId));
     }
     if (directory.owner->nodeId != nodeId) {
-      return fail(ErrorCode::InvalidConfig, fmt::format("Stored node id {} doesn't match previous node id {} in {}",
-                                                        directory.owner->nodeId, nodeId, file));
+      return fail(ErrorCode::InvalidConfig, formatted("Stored node id {} doesn't match previous node id {} in {}",
+                                                      directory.owner->nodeId, nodeId, file));
     }
   }
   return directories;

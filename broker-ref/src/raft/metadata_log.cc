@@ -16,12 +16,11 @@
 
 #include "raft/metadata_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "protocol/codec.h"
 #include "protocol/records/leader_change_message.h"
 #include "raft/control_records.h"
@@ -172,7 +171,7 @@ Status MetadataLog::replay(std::int64_t from, std::int64_t to, const Visitor& vi
     while (records.next(record)) {
       if (!record.value)
         return fail(ErrorCode::MalformedResponse,
-                    fmt::format("metadata log: offset {}: a record has no value", record.offset));
+                    formatted("metadata log: offset {}: a record has no value", record.offset));
       KLAMM_TRY(visit(Buffer::copyOf(*record.value), record.offset, batch.header().partitionLeaderEpoch));
     }
     return records.status();
@@ -190,8 +189,8 @@ Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
     // gap, would build wrong metadata.
     if (const Status crc = batch.checkCrc(); !crc || batch.header().baseOffset > next) {
       return fail(ErrorCode::KafkaStorageError,
-                  fmt::format("the metadata log in {} is damaged at offset {}: {}. Nothing was changed",
-                              options_.directory, next, crc ? "records are missing" : crc.error().context()));
+                  formatted("the metadata log in {} is damaged at offset {}: {}. Nothing was changed",
+                            options_.directory, next, crc ? "records are missing" : crc.error().context()));
     }
     next = batch.header().nextOffset();
     return visit(batch);
@@ -201,7 +200,7 @@ Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
   if (next == to) return {};
   return fail(
       ErrorCode::KafkaStorageError,
-      fmt::format("the metadata log in {} is damaged at offset {}. Nothing was changed", options_.directory, next));
+      formatted("the metadata log in {} is damaged at offset {}. Nothing was changed", options_.directory, next));
 }
 
 Result<BufferChain> MetadataLog::read(std::int64_t offset, std::size_t maxBytes) {
@@ -312,7 +311,7 @@ Status MetadataLog::appendFetched(const Buffer& batches, std::int32_t epoch) {
     if (header.baseOffset != next || header.partitionLeaderEpoch < last || header.partitionLeaderEpoch > epoch) {
       return fail(
           ErrorCode::CorruptMessage,
-          fmt::format(
+          formatted(
               "the leader of epoch {} sent a batch of epoch {} at offset {}; expected epoch {} or later at offset {}",
               epoch, header.partitionLeaderEpoch, header.baseOffset, last, next));
     }
@@ -448,7 +447,7 @@ Status MetadataLog::alignWithSnapshot() {
   if (log_->logStartOffset() > start_.offset) {
     return fail(
         ErrorCode::KafkaStorageError,
-        fmt::format(
+        formatted(
             "the metadata log in {} begins at offset {}, and there is no readable snapshot of the earlier records",
             options_.directory, log_->logStartOffset()));
   }

@@ -17,9 +17,6 @@
 
 #include "raft/quorum_core.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -27,6 +24,7 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "log/segment.h"
 
 namespace klamm::broker::raft {
@@ -42,13 +40,13 @@ constexpr auto kObserverSession = std::chrono::minutes(5);
 constexpr std::size_t kMaxObservers = 10'000;
 
 [[nodiscard]] std::string describe(const ReplicaKey& key) {
-  return fmt::format("ReplicaKey(id={}, directoryId={})", key.id, key.directory.toString());
+  return formatted("ReplicaKey(id={}, directoryId={})", key.id, key.directory.toString());
 }
 
 [[nodiscard]] std::string describe(const VoterSet& set) {
   std::vector<std::string> keys;
   for (const Voter& voter : set.voters) keys.push_back(describe(voter.key()));
-  return fmt::format("[{}]", fmt::join(keys, ", "));
+  return formatted("[{}]", joinedWith(keys, ", "));
 }
 
 [[nodiscard]] Status checkDynamic(const VoterSet& set) {
@@ -68,13 +66,13 @@ constexpr std::size_t kMaxObservers = 10'000;
   const auto& listeners = voter.listeners;
   if (listeners.empty() || listeners.size() > kMaxListeners ||
       !std::all_of(listeners.begin(), listeners.end(), isUsable))
-    return fail(ErrorCode::InvalidRequest,
-                fmt::format("voter {} needs 1 to {} controller listeners, each with a host and a port", voter.id,
-                            kMaxListeners));
+    return fail(
+        ErrorCode::InvalidRequest,
+        formatted("voter {} needs 1 to {} controller listeners, each with a host and a port", voter.id, kMaxListeners));
 
   // The voter must be able to read the voter set from the log.
   if (voter.minVersion > kDynamicVoters || voter.maxVersion < kDynamicVoters)
-    return fail(ErrorCode::InvalidRequest, fmt::format("voter {} does not support kraft.version 1", voter.id));
+    return fail(ErrorCode::InvalidRequest, formatted("voter {} does not support kraft.version 1", voter.id));
   return {};
 }
 
@@ -859,10 +857,9 @@ void QuorumCore::truncateToMatch(const LogEnd& diverging, TimePoint now) {
     actions_.emplace_back(Truncate{end});
     return;
   }
-  actions_.emplace_back(FatalError{
-      Error(ErrorCode::KafkaStorageError,
-            fmt::format(
-                "the metadata log of leader {} diverges at offset {}, but this node has committed all records below {}",
+  actions_.emplace_back(FatalError{Error(
+      ErrorCode::KafkaStorageError,
+      formatted("the metadata log of leader {} diverges at offset {}, but this node has committed all records below {}",
                 state_.leaderId, end, highWatermark_))});
 }
 
@@ -936,16 +933,16 @@ Result<VoterSet> QuorumCore::withVoterAdded(const Voter& voter, TimePoint now) c
   KLAMM_TRY(checkDynamic(next));
   // Ids are unique among the voters, so a node with a new disk must be removed before it is added again.
   if (next.find(voter.id) != nullptr)
-    return fail(ErrorCode::DuplicateVoter, fmt::format("The voter id for {} is already part of the set of voters {}.",
-                                                       describe(voter.key()), describe(next)));
+    return fail(ErrorCode::DuplicateVoter, formatted("The voter id for {} is already part of the set of voters {}.",
+                                                     describe(voter.key()), describe(next)));
 
   // The new voter counts at once, so commits could stall until it has caught up (thesis, 4.2.1). It must have reached
   // the log end recently, because it may have stopped since.
   const ReplicaProgress* replica = progressOf(voter);
   if (replica == nullptr || !replica->lastCaughtUp || now - *replica->lastCaughtUp > options_.fetchTimeout / 2)
     return fail(ErrorCode::RequestTimedOut,
-                fmt::format("node {} with directory {} has not caught up with the metadata log: start it first",
-                            voter.id, voter.directory.toString()));
+                formatted("node {} with directory {} has not caught up with the metadata log: start it first", voter.id,
+                          voter.directory.toString()));
 
   next.voters.push_back(voter);
   std::sort(next.voters.begin(), next.voters.end(), [](const Voter& a, const Voter& b) { return a.id < b.id; });
@@ -962,7 +959,7 @@ Result<VoterSet> QuorumCore::withVoterRemoved(const ReplicaKey& voter) const {
   // Without its last voter, the quorum could never commit or elect again.
   if (!next.contains(voter) || next.voters.size() == 1)
     return fail(ErrorCode::VoterNotFound,
-                fmt::format("Cannot remove voter {} from the set of voters {}", describe(voter), describe(next)));
+                formatted("Cannot remove voter {} from the set of voters {}", describe(voter), describe(next)));
   std::erase_if(next.voters, [&](const Voter& other) { return other.id == voter.id; });
   return next;
 }
@@ -987,7 +984,7 @@ Result<VoterSet> QuorumCore::withDynamicVoters() const {
     const ReplicaProgress* replica = progressOf(voter);
     if (voter.id != options_.self.id && replica == nullptr)
       return fail(ErrorCode::InvalidRequest,
-                  fmt::format("voter {} has not fetched from this leader: start it first", voter.id));
+                  formatted("voter {} has not fetched from this leader: start it first", voter.id));
     voter.directory = replica != nullptr ? replica->key.directory : options_.self.directory;
     KLAMM_TRY(checkVoter(voter));
   }

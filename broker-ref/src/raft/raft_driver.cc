@@ -14,13 +14,11 @@
 
 #include "raft/raft_driver.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace klamm::broker::raft {
 namespace {
@@ -45,8 +43,8 @@ Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, Met
   if (!state.voters.empty() && !voters.empty() && !areSame) {
     return klamm::fail(
         ErrorCode::InvalidConfig,
-        fmt::format("{} belongs to another quorum: its voters are {}, but this node's are {}",
-                    log.partitionLog().directory(), fmt::join(state.voters, ","), fmt::join(voters, ",")));
+        formatted("{} belongs to another quorum: its voters are {}, but this node's are {}",
+                  log.partitionLog().directory(), joinedWith(state.voters, ","), joinedWith(voters, ",")));
   }
 
   state.voters = std::move(voters);

@@ -7,11 +7,10 @@
 
 #include "raft/snapshot.h"
 
-#include <fmt/format.h>
-
 #include <charconv>
 #include <utility>
 
+#include "base/format.h"
 #include "protocol/records/snapshot_footer_record.h"
 #include "protocol/records/snapshot_header_record.h"
 #include "raft/control_records.h"
@@ -81,7 +80,7 @@ struct SnapshotWriter {
 }  // namespace
 
 std::string snapshotPath(const std::string& directory, const LogEnd& end) {
-  return fmt::format("{}/{:020}-{:010}.checkpoint", directory, end.offset, end.epoch);
+  return formatted("{}/{:020}-{:010}.checkpoint", directory, end.offset, end.epoch);
 }
 
 Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& directory) {

@@ -1,8 +1,8 @@
 #include "replica/follower.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+
+#include "base/format.h"
 
 namespace klamm::broker {
 namespace {
@@ -24,7 +24,7 @@ namespace {
   const log::EpochEntry own = log.leaderEpochs().endOffsetFor(epoch, log.logEndOffset());
   const std::int64_t end = own.epoch < 0 ? leaderLogEnd : std::min(leaderLogEnd, own.startOffset);
   if (end < 0 || end >= log.logEndOffset())
-    return fail(ErrorCode::CorruptMessage, fmt::format("the leader reports that the logs diverge at {}", leaderLogEnd));
+    return fail(ErrorCode::CorruptMessage, formatted("the leader reports that the logs diverge at {}", leaderLogEnd));
   // After an unclean election, the records that replaced older ones may go. Only the leader still has those.
   if (end < log.compactionHistory().replacedBelow) return startAt(log, leaderLogStart);
   if (const Status cut = log.truncateTo(end); !cut) {

@@ -1,11 +1,10 @@
 #include "replica/partition.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <tuple>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "image/cluster_image.h"
 
 namespace klamm::broker {
@@ -71,13 +70,13 @@ std::size_t Partition::minInSyncReplicas() const noexcept {
 log::AppendResult Partition::append(const Buffer& batches, std::int16_t requiredAcks, log::AppendOptions options) {
   if (!isLeader()) {
     return {.error = Error(ErrorCode::NotLeaderOrFollower,
-                           fmt::format("{}: broker {} is not the leader", log_.name(), localBroker_))};
+                           formatted("{}: broker {} is not the leader", log_.name(), localBroker_))};
   }
   const std::size_t minInSync = minInSyncReplicas();
   if (requiredAcks == -1 && assignment_.isr.size() < minInSync) {
-    return {.error = Error(ErrorCode::NotEnoughReplicas,
-                           fmt::format("{}: {} replicas are in sync, min.insync.replicas is {}", log_.name(),
-                                       assignment_.isr.size(), minInSync))};
+    return {.error =
+                Error(ErrorCode::NotEnoughReplicas, formatted("{}: {} replicas are in sync, min.insync.replicas is {}",
+                                                              log_.name(), assignment_.isr.size(), minInSync))};
   }
   options.leaderEpoch = assignment_.leaderEpoch;
   options.maxDecompressedBatchBytes = log::kMaxDecompressedInPlace;
@@ -133,8 +132,8 @@ Result<std::int64_t> Partition::deleteRecordsBefore(std::int64_t offset) {
   constexpr std::int64_t kHighWatermark = -1;
   const std::int64_t before = offset == kHighWatermark ? log_.highWatermark() : offset;
   if (before < 0 || before > log_.highWatermark()) {
-    return fail(ErrorCode::OffsetOutOfRange, fmt::format("{}: cannot delete up to {}, the high watermark is {}",
-                                                         log_.name(), before, log_.highWatermark()));
+    return fail(ErrorCode::OffsetOutOfRange, formatted("{}: cannot delete up to {}, the high watermark is {}",
+                                                       log_.name(), before, log_.highWatermark()));
   }
   KLAMM_TRY(log_.advanceLogStartOffset(before));
   return log_.logStartOffset();

@@ -15,12 +15,11 @@
 
 #include "replica/replica_manager.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "protocol/special_timestamps.h"
 #include "replica/delayed_fetch.h"
 
@@ -93,8 +92,8 @@ struct ReplicaManager::DelayedProduce final : DelayedOperation {
     // A wait also expires when the partition is dropped or changes its role. The producer should get that error, or the
     // success if the records are safe by now, instead of a timeout.
     if (tryComplete()) return;
-    reject({ErrorCode::RequestTimedOut, fmt::format("{}: timed out waiting for {}", partition.toString(),
-                                                    acks == 1 ? "the disk" : "the in-sync replicas")});
+    reject({ErrorCode::RequestTimedOut, formatted("{}: timed out waiting for {}", partition.toString(),
+                                                  acks == 1 ? "the disk" : "the in-sync replicas")});
     done(std::move(result));
   }
   void reject(Error error) {
@@ -342,7 +341,7 @@ bool ReplicaManager::append(const TopicPartition& topicPartition, const Buffer& 
 bool ReplicaManager::append(const TopicPartition& topicPartition, const Buffer& batches, const AppendParams& params,
                             log::BatchValidation* checked, AppendCallback done) {
   if (params.requiredAcks < -1 || params.requiredAcks > 1) {
-    done({.error = Error(ErrorCode::InvalidRequiredAcks, fmt::format("acks={}", params.requiredAcks))});
+    done({.error = Error(ErrorCode::InvalidRequiredAcks, formatted("acks={}", params.requiredAcks))});
     return true;
   }
   Partition* partition = find(topicPartition);

@@ -1,16 +1,16 @@
 #include "replication/peer_client.h"
 
-#include <fmt/format.h>
-
 #include <cerrno>
 #include <system_error>
+
+#include "base/format.h"
 
 namespace klamm::broker {
 namespace {
 
 [[nodiscard]] client::ClientSettings settingsFor(const PeerClient::Options& options) {
   client::ClientSettings settings;
-  settings.clientId = fmt::format("node-{}", options.nodeId);  // link faults identify a node by this id
+  settings.clientId = formatted("node-{}", options.nodeId);  // link faults identify a node by this id
   settings.requestTimeout = options.negotiationTimeout;
   settings.reconnectBackoff = Millis(20);
   settings.reconnectBackoffMax = Millis(20);

@@ -1,7 +1,5 @@
 #include "server/certificate_reloader.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -9,6 +7,7 @@
 #include <utility>
 
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "config/store_keys.h"
@@ -34,8 +33,8 @@ template <class Map>
   return settings;
 }
 
-[[nodiscard]] tl::unexpected<Error> refuseStores(std::string_view listener, std::string_view reason) {
-  return fail(ErrorCode::InvalidRequest, fmt::format("listener {}: {}", shortened(listener), reason));
+[[nodiscard]] std::unexpected<Error> refuseStores(std::string_view listener, std::string_view reason) {
+  return fail(ErrorCode::InvalidRequest, formatted("listener {}: {}", shortened(listener), reason));
 }
 
 /// Opening a pipe would block the loop.
@@ -142,16 +141,15 @@ Status CertificateReloader::checkNames(const std::string& listener, const net::T
   const net::CertificateNames before = current.names();
   const net::CertificateNames after = next.names();
   if (lowerCase(before.subject) != lowerCase(after.subject) && !file_.flag("ssl.allow.dn.changes")) {
-    return refuseStores(listener, fmt::format("the new certificate is for {} instead of {}, which requires "
-                                              "ssl.allow.dn.changes=true",
-                                              after.subject, before.subject));
+    return refuseStores(listener, formatted("the new certificate is for {} instead of {}, which requires "
+                                            "ssl.allow.dn.changes=true",
+                                            after.subject, before.subject));
   }
   if (file_.flag("ssl.allow.san.changes")) return {};
   for (const std::string& name : before.alternatives) {
     if (std::find(after.alternatives.begin(), after.alternatives.end(), name) != after.alternatives.end()) continue;
     return refuseStores(
-        listener,
-        fmt::format("the new certificate lacks the name {}, which requires ssl.allow.san.changes=true", name));
+        listener, formatted("the new certificate lacks the name {}, which requires ssl.allow.san.changes=true", name));
   }
   return {};
 }

@@ -1,11 +1,10 @@
 #include "server/client_connection.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/field_versions.h"
@@ -146,7 +145,7 @@ class ClientConnection::Target final : public FrameTarget {
                    context_.clientId.empty() ? "-" : shortened(context_.clientId), context_.remote.toString(),
                    context_.principal == Principal()
                        ? ""
-                       : fmt::format(" principal={}:{}", context_.principal.type, context_.principal.name),
+                       : formatted(" principal={}:{}", context_.principal.type, context_.principal.name),
                    took, outcome);
   }
 
@@ -316,8 +315,8 @@ void ClientConnection::serveRequest(net::Connection& connection, const protocol:
       return;
     }
     countUnhandled(request.api->key, ErrorCode::UnsupportedVersion, 0);
-    connection.close(Error(ErrorCode::UnsupportedVersion, fmt::format("{} request with unsupported version {}",
-                                                                      request.api->name, request.version())));
+    connection.close(Error(ErrorCode::UnsupportedVersion,
+                           formatted("{} request with unsupported version {}", request.api->name, request.version())));
     return;
   }
   if (request.api->key == protocol::ApiKey::ApiVersions) noteSoftware(request);
@@ -338,7 +337,7 @@ void ClientConnection::serveWithoutHandler(net::Connection& connection, const pr
     if (isServed) return;
   }
   connection.close(Error(ErrorCode::UnsupportedVersion,
-                         fmt::format("request with unsupported API key {}", request.header.requestApiKey)));
+                         formatted("request with unsupported API key {}", request.header.requestApiKey)));
 }
 
 void ClientConnection::sendPrivateResponse(const Result<BufferChain>& frame) {

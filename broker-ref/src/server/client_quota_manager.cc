@@ -1,11 +1,10 @@
 #include "server/client_quota_manager.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "work/ip_address.h"
 
 namespace klamm::broker::server {
@@ -103,7 +102,7 @@ ClientQuotaManager::Bucket* ClientQuotaManager::find(QuotaType type, std::string
 ClientQuotaManager::Bucket& ClientQuotaManager::bucketOf(QuotaType type, std::string_view user,
                                                          std::string_view clientId, double rate, TimePoint now) {
   key_.clear();
-  fmt::format_to(std::back_inserter(key_), "{}:{}:{}{}", static_cast<int>(type), user.size(), user, clientId);
+  appendFormatted(key_, "{}:{}:{}{}", static_cast<int>(type), user.size(), user, clientId);
   if (const auto found = byKey_.find(key_); found != byKey_.end()) {
     buckets_.splice(buckets_.end(), buckets_, found->second);
   } else {

@@ -50,7 +50,7 @@ class RateLimitedLog {
     if (omitted == 0)
       pass(target_, level, line);
     else
-      pass(target_, level, fmt::format("{} ({} similar lines suppressed)", line, omitted));
+      pass(target_, level, formatted("{} ({} similar lines suppressed)", line, omitted));
   }
 
  private:

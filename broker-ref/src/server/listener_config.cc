@@ -1,9 +1,8 @@
 #include "server/listener_config.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "config/node_config.h"
 #include "security/login/client_mechanisms.h"
@@ -35,10 +34,10 @@ namespace {
   return config::protocolOf(config, listener).value_or("");
 }
 
-[[nodiscard]] tl::unexpected<Error> mechanismError(std::string_view listener, std::string_view mechanism,
-                                                   const Error& error) {
+[[nodiscard]] std::unexpected<Error> mechanismError(std::string_view listener, std::string_view mechanism,
+                                                    const Error& error) {
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("listener {}, SASL mechanism {}: {}", listener, mechanism, error.context()));
+              formatted("listener {}, SASL mechanism {}: {}", listener, mechanism, error.context()));
 }
 
 [[nodiscard]] Result<std::shared_ptr<const security::SaslSettings>> saslTo(const config::BrokerConfig& config,
@@ -49,7 +48,7 @@ namespace {
   const auto value = [&](std::string_view name) { return config.forListener(listener, mechanism, name); };
   auto made = security::saslSettings({.mechanism = mechanism, .lookUp = value, .tokenCallback = {}, .log = log});
   if (made) return made;
-  return mechanismError(listener, fmt::format("{} ({})", mechanism, key.row().name), made.error());
+  return mechanismError(listener, formatted("{} ({})", mechanism, key.row().name), made.error());
 }
 
 [[nodiscard]] Result<std::vector<ListenerConfig>> prepareListeners(const config::BrokerConfig& config,
@@ -58,7 +57,7 @@ namespace {
   for (const config::Listener& listener : listeners) {
     ListenerConfig entry{.name = listener.name, .hosts = hostsToBind(listener.bound.host), .port = listener.bound.port};
     entry.advertised = advertisedBy(listener);
-    KLAMM_TRY_ASSIGN(entry.protocol, config::protocolOf(config, listener.name).map(protocolNamed));
+    KLAMM_TRY_ASSIGN(entry.protocol, config::protocolOf(config, listener.name).transform(protocolNamed));
     if (entry.protocol == SecurityProtocol::Ssl || entry.protocol == SecurityProtocol::SaslSsl) {
       KLAMM_TRY_ASSIGN(entry.tls, tlsOf(config, listener.name, net::TlsRole::Server));
     }
@@ -83,7 +82,7 @@ Result<std::shared_ptr<const net::TlsContext>> tlsOf(const config::BrokerConfig&
     return config.forListener(listener, {}, key);
   };
   auto made = net::makeTlsContext(value, role, ErrorCode::InvalidConfig);
-  if (!made) return fail(ErrorCode::InvalidConfig, fmt::format("listener {}: {}", listener, made.error().context()));
+  if (!made) return fail(ErrorCode::InvalidConfig, formatted("listener {}: {}", listener, made.error().context()));
   return made;
 }
 
@@ -122,7 +121,7 @@ Status enableMechanisms(ListenerConfig& listener, const config::BrokerConfig& co
   }
   if (!listener.mechanisms.empty()) return {};
   return fail(ErrorCode::InvalidConfig,
-              fmt::format("listener {} uses SASL, but sasl.enabled.mechanisms is empty", listener.name));
+              formatted("listener {} uses SASL, but sasl.enabled.mechanisms is empty", listener.name));
 }
 
 Result<std::shared_ptr<const security::SaslSettings>> saslToControllers(const config::BrokerConfig& config,

@@ -1,11 +1,10 @@
 #include "server/server.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "server/client_connection.h"
 #include "server/client_quota_manager.h"
 
@@ -34,13 +33,13 @@ constexpr std::size_t kMaxExtraPeers = 256;
 
 std::string ConnectionCounts::admit(const std::string& ip, bool ignoresTotal) {
   if (!ignoresTotal && total_ >= limits_.total)
-    return fmt::format("the broker has reached max.connections={}", limits_.total);
+    return formatted("the broker has reached max.connections={}", limits_.total);
   const auto special = limits_.perIpOverrides.find(ip);
   const std::uint64_t limit = special == limits_.perIpOverrides.end() ? limits_.perIp : special->second;
   std::uint64_t& count = perIp_[ip];
   if (count >= limit) {
     if (count == 0) perIp_.erase(ip);
-    return fmt::format("this address has reached max.connections.per.ip={}", limit);
+    return formatted("this address has reached max.connections.per.ip={}", limit);
   }
   ++count;
   ++total_;

@@ -1,9 +1,10 @@
 #include "server/standard_authorizer.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <array>
+#include <memory_resource>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "image/acl_image.h"
 #include "work/ip_address.h"
@@ -50,7 +51,7 @@ class AclEvaluator {
     principal_.append(request.principal.name);
   }
 
-  [[nodiscard]] std::string_view principal() const noexcept { return {principal_.data(), principal_.size()}; }
+  [[nodiscard]] std::string_view principal() const noexcept { return principal_; }
 
   [[nodiscard]] bool applies(const Acl& acl) const {
     return concerns(acl, operation_) && (acl.principal == principal() || acl.principal == kEveryUser) &&
@@ -101,7 +102,9 @@ class AclEvaluator {
 
   const RequestContext& request_;
   Operation operation_;
-  fmt::memory_buffer principal_;  ///< avoids an allocation for each check
+  std::array<char, 512> storage_;  ///< avoids an allocation for each check
+  std::pmr::monotonic_buffer_resource memory_{storage_.data(), storage_.size()};
+  std::pmr::string principal_{&memory_};
 };
 
 }  // namespace
@@ -137,7 +140,7 @@ void StandardAuthorizer::logDenial(const RequestContext& request, Operation oper
   log_.warn("denied {} on {} '{}' to {} from {} in a {} request: {}{}", nameOf(operation), nameOf(type),
             shortened(name), shortened(evaluator.principal()), request.remote.host, protocol::apiInfo(request.api).name,
             isLoaded() ? reason : "only super.users are served until this node has loaded the ACLs",
-            omitted == 0 ? std::string() : fmt::format(" ({} earlier denials were not logged)", omitted));
+            omitted == 0 ? std::string() : formatted(" ({} earlier denials were not logged)", omitted));
 }
 
 }  // namespace klamm::broker::server

@@ -84,7 +84,7 @@ Result<const image::TopicImage*> DeadLetterWriter::findTopic() {
   if (const image::TopicImage* topic = image.topic(name); topic != nullptr && !topic->partitions.empty()) {
     if (lowerCase(view.topicText("errors.deadletterqueue.group.enable", image.topicConfigs(name))) == "true")
       return topic;
-    return fail(ErrorCode::InvalidConfig, fmt::format("it needs {}=true", kEnableDeadLetters));
+    return fail(ErrorCode::InvalidConfig, formatted("it needs {}=true", kEnableDeadLetters));
   }
   if (view.brokerConfig("errors.deadletterqueue.auto.create.topics.enable").value != "true")
     return fail(ErrorCode::InvalidConfig, "it does not exist");

@@ -72,7 +72,7 @@ Error permanentFailure(ErrorCode error) {
   if (error == ErrorCode::InvalidRequest)
     return {ErrorCode::UnknownServerError,
             "The share group has no state for this partition. Resetting its offsets creates it."};
-  return {ErrorCode::UnknownServerError, fmt::format("The share coordinator responded with {}.", errorName(error))};
+  return {ErrorCode::UnknownServerError, formatted("The share coordinator responded with {}.", errorName(error))};
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 #pragma once
 // The admin client: manages topics, groups and other cluster resources.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/admin_types.h>
 #include <klamm/config.h>
@@ -357,8 +357,8 @@ class KLAMM_EXPORT Admin {
 
   /// Waits for the pending calls and closes the client. Calls that are still pending after `timeout` fail with
   /// TimeoutException, and new calls fail with IllegalStateException. It is safe to close twice, so another thread can
-  /// end the wait with a shorter timeout. Throws IllegalArgumentException if `timeout` is negative.
-  void close(Millis timeout = Millis::max());
+  /// end the wait with a shorter timeout.
+  void close(Timeout timeout = Millis::max());
 
  private:
   detail::Owned<detail::PendingCalls> calls_;  ///< outlives `network_`, whose callbacks refer to it

@@ -6,9 +6,10 @@
 // `timeout` limits the whole call, and defaults to default.api.timeout.ms. As in Java, a negative one has expired.
 // `address` is "HOST:PORT", and asks only that broker, once; see Admin. Threading: all are value types.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/config.h>
+#include <klamm/timeout.h>
 
 #include <cstdint>
 #include <optional>
@@ -19,41 +20,41 @@ namespace klamm {
 
 /// For the calls that have no other option.
 struct AdminOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
 };
 
 /// For the calls that can ask one broker and have no other option.
 struct DescribeOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   std::string address = {};
 };
 
 /// For incrementalAlterConfigs, alterClientQuotas and updateFeatures.
 struct AlterOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool validateOnly = false;  ///< checks the request and changes nothing
 };
 
 /// For createTopics and createPartitions.
 struct CreateOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool validateOnly = false;          ///< checks the request and changes nothing
   bool retryOnQuotaViolation = true;  ///< if false, a throttled topic fails with ThrottlingQuotaExceededException
 };
 
 struct DeleteTopicsOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool retryOnQuotaViolation = true;  ///< if false, a throttled topic fails with ThrottlingQuotaExceededException
 };
 
 struct ListTopicsOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool listInternal = false;  ///< includes internal topics
   std::string address = {};
 };
 
 struct ListOffsetsOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool readCommitted = false;               ///< "latest" means the last stable offset; only the leader knows it
   std::optional<std::int32_t> nodeId = {};  ///< asks this replica; cannot be combined with `readCommitted`
   std::string address = {};
@@ -61,49 +62,49 @@ struct ListOffsetsOptions {
 
 /// For describeFeatures and describeProducers.
 struct DescribeNodeOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   std::optional<std::int32_t> nodeId = {};  ///< asks this node; cannot be combined with `address`
   std::string address = {};
 };
 
 /// For alterPartitionReassignments.
 struct ReassignmentOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool allowReplicationFactorChange = true;  ///< false needs Kafka 4.1
 };
 
 struct DescribeConfigsOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool includeSynonyms = false;  ///< includes each value's other sources
   bool includeDocumentation = false;
   std::string address = {};
 };
 
 struct DescribeClusterOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool includeFencedBrokers = false;
   std::string address = {};
 };
 
 struct RaftVoterOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   std::optional<std::string> clusterId = {};  ///< the call fails if the cluster's id differs
 };
 
 struct ListGroupsOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   std::vector<std::string> groupStates = {};  ///< "Stable", "Empty", ...; empty: all
   std::vector<std::string> groupTypes = {};   ///< "Classic", "Consumer", "Share", ...; empty: all
   std::string address = {};
 };
 
 struct RemoveMembersOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   std::string reason = {};  ///< for the coordinator's log
 };
 
 struct ListGroupOffsetsOptions {
-  std::optional<Millis> timeout = {};
+  std::optional<Timeout> timeout = {};
   bool requireStable = false;  ///< waits for offsets in open transactions
   std::string address = {};
 };

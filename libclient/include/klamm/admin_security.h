@@ -1,7 +1,7 @@
 #pragma once
 // The admin client's types for ACLs, quotas and SCRAM users. Names follow Kafka's Java client. Threading: value types.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 // Argument and result types of the admin client. Names follow org.apache.kafka.clients.admin.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/admin_options.h>
 #include <klamm/admin_security.h>

@@ -15,7 +15,7 @@
 // If several threads run the io_context, use each consumer from one strand.
 // Serializers and deserializers run on your thread. Those of klamm::serdes block it while they look up a new schema.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/consumer.h>
 #include <klamm/detail/asio_operations.h>
@@ -39,13 +39,7 @@ inline namespace with_asio {
 /// the operation keeps the record and waits for up to max.block.ms. A partition's records keep the order in which their
 /// operations started. Views in the record must stay valid until the operation starts. Cancelling ends the wait, but
 /// the record is still sent.
-///
-/// With GCC 12, declare the record as a variable. That compiler destroys braced temporaries in a co_await twice.
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-template <class K, class V, class Token, std::same_as<ProducerRecord<K, V>> Record>  // so that braces do not compile
-#else
 template <class K, class V, class Token, std::same_as<ProducerRecord<K, V>> Record = ProducerRecord<K, V>>
-#endif
 auto asyncSend(Producer<K, V>& producer, Record record, Token&& token) {
   auto start = [&producer, record = std::move(record)](auto done) {
     detail::SendAccess::sendWhenRoom(producer, record, std::move(done));
@@ -92,7 +86,7 @@ auto asyncAbortTransaction(Producer<K, V>& producer, Token&& token) {
 
 /// Like Producer::close(). Ignores cancellation.
 template <class K, class V, class Token>
-auto asyncClose(Producer<K, V>& producer, Millis timeout, Token&& token) {
+auto asyncClose(Producer<K, V>& producer, Timeout timeout, Token&& token) {
   auto start = [&producer, timeout](auto done) { producer.closeAsync(std::move(done), timeout); };
   return detail::adapt<>(start, std::forward<Token>(token), detail::OnCancel::Ignore);
 }
@@ -111,7 +105,7 @@ auto asyncClose(Producer<K, V>& producer, Token&& token) {
 /// A cancelled poll has taken no records. If the result is destroyed before any of its methods was called, as Asio's
 /// `||` operator may do, the next poll returns its records again. That operator also hides errors, so prefer `timeout`.
 template <class K, class V, class Token>
-auto asyncPoll(Consumer<K, V>& consumer, Millis timeout, Token&& token) {
+auto asyncPoll(Consumer<K, V>& consumer, Timeout timeout, Token&& token) {
   return detail::pollWhenReady<ConsumerRecords<K, V>>(consumer, timeout, std::forward<Token>(token));
 }
 /// Polls without a timeout.
@@ -148,7 +142,7 @@ auto asyncClose(Consumer<K, V>& consumer, Token&& token) {
 /// methods was called, the next poll returns its records again. Do not move the consumer while this is pending, and do
 /// not start a second poll: in implicit mode, it would accept the records of the first.
 template <class K, class V, class Token>
-auto asyncPoll(ShareConsumer<K, V>& consumer, Millis timeout, Token&& token) {
+auto asyncPoll(ShareConsumer<K, V>& consumer, Timeout timeout, Token&& token) {
   return detail::pollWhenReady<ConsumerRecords<K, V>>(consumer, timeout, std::forward<Token>(token));
 }
 /// Polls without a timeout.
@@ -168,7 +162,7 @@ auto asyncCommit(ShareConsumer<K, V>& consumer, Token&& token) {
 
 /// Like ShareConsumer::close(). Ignores cancellation.
 template <class K, class V, class Token>
-auto asyncClose(ShareConsumer<K, V>& consumer, Millis timeout, Token&& token) {
+auto asyncClose(ShareConsumer<K, V>& consumer, Timeout timeout, Token&& token) {
   return detail::closeWhenReady(consumer, timeout, std::forward<Token>(token));
 }
 template <class K, class V, class Token>

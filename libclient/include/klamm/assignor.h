@@ -1,7 +1,7 @@
 #pragma once
 // How the leader of a classic group assigns partitions to members.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>

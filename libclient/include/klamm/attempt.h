@@ -1,7 +1,7 @@
 #pragma once
 // What a handler of a ParallelConsumer can learn and decide about its record.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 #include <klamm/exceptions.h>

@@ -1,7 +1,7 @@
 #pragma once
 // Byte and time types shared by all Klamm headers.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <chrono>
 #include <concepts>

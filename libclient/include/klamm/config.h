@@ -1,7 +1,7 @@
 #pragma once
 // Client configuration. Uses Kafka's keys and values and validates them when they are set.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/config_keys.h>

@@ -5,7 +5,7 @@
 //
 // Each constant is Kafka's name in camel case; config.def describes each key.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 

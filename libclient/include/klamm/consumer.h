@@ -1,7 +1,7 @@
 #pragma once
 // The consumer: reads records, alone or as a member of a group.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/assignor.h>
 #include <klamm/config.h>
@@ -13,6 +13,7 @@
 #include <klamm/exceptions.h>
 #include <klamm/interceptor.h>
 #include <klamm/rebalance_listener.h>
+#include <klamm/timeout.h>
 
 #include <chrono>
 #include <concepts>
@@ -57,8 +58,7 @@ struct ConsumerOptions {
 ///
 /// Besides the exceptions listed for each method, blocking calls throw WakeupException after wakeup() and
 /// TimeoutException on timeout. Calls throw IllegalStateException if the consumer is closed, moved from or in the wrong
-/// state. A call without an explicit timeout blocks for up to default.api.timeout.ms. Millis::max() means no limit, and
-/// a negative timeout throws IllegalArgumentException.
+/// state. A call without an explicit timeout blocks for up to default.api.timeout.ms. A Timeout is any duration.
 ///
 /// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call metrics()
 /// and wakeup(). Only wakeup() is safe in a signal handler:
@@ -109,6 +109,9 @@ class Consumer {
 
   /// Assigns partitions manually, without group management. Cannot be combined with subscribe().
   void assign(TopicPartitions partitions);
+  /// Assigns the result of partitionsFor().
+  template <std::same_as<PartitionInfo> Info>  // so that a list in braces selects the overload above
+  void assign(const std::vector<Info>& partitions);
 
   /// Returns the partitions currently assigned to this consumer.
   [[nodiscard]] TopicPartitions assignment() const;
@@ -134,7 +137,7 @@ class Consumer {
   ///
   /// This is a cancellation point for pthread_cancel(), so do not call it from a noexcept function on a thread that may
   /// be cancelled. Listeners, callbacks and deserializers run with cancellation disabled.
-  [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
+  [[nodiscard]] ConsumerRecords<K, V> poll(Timeout timeout, std::stop_token stop = {}) {
     detail::cancellationPoint();
     return pollWith(timeout, {.stop = std::move(stop)});
   }
@@ -145,16 +148,16 @@ class Consumer {
   /// poll(). Retries transient failures. Throws CommitFailedException if the group has rebalanced without this member,
   /// and RebalanceInProgressException during a rebalance.
   void commitSync();
-  void commitSync(Millis timeout);
+  void commitSync(Timeout timeout);
   void commitSync(OffsetMap offsets);
-  void commitSync(OffsetMap offsets, Millis timeout);
+  void commitSync(OffsetMap offsets, Timeout timeout);
   /// Commits the offset after `record`, with its leader epoch. That also covers the partition's earlier records.
   template <class RecordKey, class RecordValue>
   void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record) {
     commitSync(offsetAfter(record));
   }
   template <class RecordKey, class RecordValue>
-  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record, Millis timeout) {
+  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record, Timeout timeout) {
     commitSync(offsetAfter(record), timeout);
   }
 
@@ -172,6 +175,11 @@ class Consumer {
   /// Sets the offset from which the next poll() reads a partition.
   void seek(const TopicPartition& partition, std::int64_t offset);
   void seek(const TopicPartition& partition, OffsetAndMetadata to);
+  /// Seeks to what offsetsForTimes() has found. If it has found no record, works like seekToEnd().
+  template <std::convertible_to<std::optional<OffsetAndTimestamp>> Found>  // so that braces select an overload above
+  void seek(const TopicPartition& partition, const Found& found);
+  /// Does that for each partition in turn.
+  void seek(const std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& found);
 
   /// Seeks to the first offset of each partition. An empty list means all assigned partitions. The next poll() or
   /// position() looks up the offsets.
@@ -181,27 +189,35 @@ class Consumer {
   void seekToEnd(const TopicPartitions& partitions = {});
 
   /// Returns the offset of the next record that poll() would return.
-  [[nodiscard]] std::int64_t position(const TopicPartition& partition, std::optional<Millis> timeout = {});
+  [[nodiscard]] std::int64_t position(const TopicPartition& partition, std::optional<Timeout> timeout = {});
 
   /// Returns the group's committed offset for each partition. Omits partitions that have none.
-  [[nodiscard]] OffsetMap committed(const TopicPartitions& partitions, std::optional<Millis> timeout = {});
+  [[nodiscard]] OffsetMap committed(const TopicPartitions& partitions, std::optional<Timeout> timeout = {});
 
   /// Returns the first offset of each partition.
-  [[nodiscard]] Offsets beginningOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout = {});
+  [[nodiscard]] Offsets beginningOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout = {});
 
   /// Returns each partition's last stable offset, or its high watermark with isolation.level=read_uncommitted.
-  [[nodiscard]] Offsets endOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout = {});
+  [[nodiscard]] Offsets endOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout = {});
 
   /// Finds the first record at or after the given time in each partition. Times are milliseconds since the Unix epoch.
   /// A partition with no such record maps to std::nullopt.
   [[nodiscard]] std::map<TopicPartition, std::optional<OffsetAndTimestamp>> offsetsForTimes(
-      const Offsets& times, std::optional<Millis> timeout = {});
+      const Offsets& times, std::optional<Timeout> timeout = {});
+  /// Takes each time as a time_point of std::chrono::system_clock.
+  template <class Duration = std::chrono::system_clock::duration>
+  [[nodiscard]] std::map<TopicPartition, std::optional<OffsetAndTimestamp>> offsetsForTimes(
+      const std::map<TopicPartition, std::chrono::sys_time<Duration>>& times, std::optional<Timeout> timeout = {}) {
+    Offsets timestamps;
+    for (const auto& [partition, time] : times) timestamps.emplace(partition, detail::timestampOf(time));
+    return offsetsForTimes(timestamps, timeout);
+  }
 
   /// Returns a topic's partitions, or an empty list if the topic does not exist.
-  [[nodiscard]] std::vector<PartitionInfo> partitionsFor(const std::string& topic, std::optional<Millis> timeout = {});
+  [[nodiscard]] std::vector<PartitionInfo> partitionsFor(const std::string& topic, std::optional<Timeout> timeout = {});
 
   /// Returns all topics and their partitions.
-  [[nodiscard]] std::map<std::string, std::vector<PartitionInfo>> listTopics(std::optional<Millis> timeout = {});
+  [[nodiscard]] std::map<std::string, std::vector<PartitionInfo>> listTopics(std::optional<Timeout> timeout = {});
 
   /// Stops poll() from returning records from these partitions until resume(). Keeps records already fetched.
   void pause(const TopicPartitions& partitions);
@@ -242,7 +258,7 @@ class Consumer {
   /// An exception that is unwinding the stack may come from work on records that a loop has only gathered. So the last
   /// poll then counts as unfinished, unless the exception has interrupted its loop. With manual commits, the listener
   /// gets onPartitionsLost() during any exception, and its commits throw CommitFailedException.
-  void close(Millis timeout = std::chrono::seconds(30));
+  void close(Timeout timeout = std::chrono::seconds(30));
   /// Like close(timeout), but also chooses whether the member leaves its group:
   ///
   ///     consumer.close({.groupMembershipOperation = klamm::GroupMembershipOperation::LeaveGroup});
@@ -265,25 +281,25 @@ class Consumer {
   [[nodiscard]] RevocationToken extendRevocation();
 
   /// Like commitSync(), but passes the result to `callback`. std::nullopt commits all records returned by poll().
-  void commitWithRetries(std::optional<OffsetMap> offsets, DoneCallback callback, std::optional<Millis> timeout = {}) {
+  void commitWithRetries(std::optional<OffsetMap> offsets, DoneCallback callback, std::optional<Timeout> timeout = {}) {
     throwIfError(backend_->commitWithRetries(std::move(offsets), timeout, std::move(callback)));
   }
 
   /// These work like the lookups without "Async", but pass the result to `callback`.
   void committedAsync(const TopicPartitions& partitions, LookupCallback<OffsetAndMetadata> callback,
-                      std::optional<Millis> timeout = {}) {
+                      std::optional<Timeout> timeout = {}) {
     throwIfError(backend_->committedAsync(partitions, timeout, std::move(callback)));
   }
   void beginningOffsetsAsync(const TopicPartitions& partitions, LookupCallback<std::int64_t> callback,
-                             std::optional<Millis> timeout = {}) {
+                             std::optional<Timeout> timeout = {}) {
     throwIfError(backend_->beginningOffsetsAsync(partitions, timeout, std::move(callback)));
   }
   void endOffsetsAsync(const TopicPartitions& partitions, LookupCallback<std::int64_t> callback,
-                       std::optional<Millis> timeout = {}) {
+                       std::optional<Timeout> timeout = {}) {
     throwIfError(backend_->endOffsetsAsync(partitions, timeout, std::move(callback)));
   }
   void offsetsForTimesAsync(const Offsets& times, LookupCallback<std::optional<OffsetAndTimestamp>> callback,
-                            std::optional<Millis> timeout = {}) {
+                            std::optional<Timeout> timeout = {}) {
     throwIfError(backend_->offsetsForTimesAsync(times, timeout, std::move(callback)));
   }
 
@@ -325,9 +341,7 @@ template <class K, class V>
 Consumer<K, V>::Consumer(const Config& config, ConsumerOptions<K, V> options)
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
   deserializers_.require();
-  Error error;
-  backend_ = detail::Owned(detail::makeConsumerBackend(config, error, std::move(options.assignors)));
-  throwIfError(std::move(error));
+  backend_ = detail::Owned(valueOrThrow(detail::makeConsumerBackend(config, std::move(options.assignors))));
   installInterceptors(std::move(options.interceptors), config);
 }
 
@@ -394,17 +408,21 @@ void Consumer<K, V>::assign(TopicPartitions partitions) {
 }
 
 template <class K, class V>
+template <std::same_as<PartitionInfo> Info>
+void Consumer<K, V>::assign(const std::vector<Info>& partitions) {
+  TopicPartitions names;
+  for (const Info& info : partitions) names.push_back({info.topic, info.partition});
+  assign(std::move(names));
+}
+
+template <class K, class V>
 TopicPartitions Consumer<K, V>::assignment() const {
-  TopicPartitions result;
-  throwIfError(backend_->assignment(result));
-  return result;
+  return valueOrThrow(backend_->assignment());
 }
 
 template <class K, class V>
 std::vector<std::string> Consumer<K, V>::subscription() const {
-  std::vector<std::string> result;
-  throwIfError(backend_->subscription(result));
-  return result;
+  return valueOrThrow(backend_->subscription());
 }
 
 template <class K, class V>
@@ -424,9 +442,9 @@ ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, detail:
   detail::SharedResult result;
   detail::TypedDecoder<K, V> decoder(deserializers_);
   options.decoder = &decoder;
-  Error error = backend_->poll(timeout, result, options);
-  if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
-  throwIfError(std::move(error));
+  const Status polled = backend_->poll(timeout, result, options);
+  if (!polled && polled.error().code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
+  throwIfError(polled);
   auto records = decoder.take(result ? result->fetched.count : 0);
   if (interceptors_ && !records.empty()) interceptors_->onConsume(*result.get(), records);
   return {std::move(result), std::move(records)};
@@ -438,7 +456,7 @@ void Consumer<K, V>::commitSync() {
 }
 
 template <class K, class V>
-void Consumer<K, V>::commitSync(Millis timeout) {
+void Consumer<K, V>::commitSync(Timeout timeout) {
   throwIfError(backend_->commitSync(std::nullopt, timeout));
 }
 
@@ -448,7 +466,7 @@ void Consumer<K, V>::commitSync(OffsetMap offsets) {
 }
 
 template <class K, class V>
-void Consumer<K, V>::commitSync(OffsetMap offsets, Millis timeout) {
+void Consumer<K, V>::commitSync(OffsetMap offsets, Timeout timeout) {
   throwIfError(backend_->commitSync(std::move(offsets), timeout));
 }
 
@@ -473,6 +491,20 @@ void Consumer<K, V>::seek(const TopicPartition& partition, OffsetAndMetadata to)
 }
 
 template <class K, class V>
+template <std::convertible_to<std::optional<OffsetAndTimestamp>> Found>
+void Consumer<K, V>::seek(const TopicPartition& partition, const Found& found) {
+  if (const std::optional<OffsetAndTimestamp> first = found)
+    seek(partition, {.offset = first->offset, .leaderEpoch = first->leaderEpoch});
+  else
+    seekToEnd({partition});
+}
+
+template <class K, class V>
+void Consumer<K, V>::seek(const std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& found) {
+  for (const auto& [partition, first] : found) seek(partition, first);
+}
+
+template <class K, class V>
 void Consumer<K, V>::seekToBeginning(const TopicPartitions& partitions) {
   throwIfError(backend_->seekToBeginning(partitions));
 }
@@ -483,53 +515,39 @@ void Consumer<K, V>::seekToEnd(const TopicPartitions& partitions) {
 }
 
 template <class K, class V>
-std::int64_t Consumer<K, V>::position(const TopicPartition& partition, std::optional<Millis> timeout) {
-  std::int64_t result = 0;
-  throwIfError(backend_->position(partition, timeout, result));
-  return result;
+std::int64_t Consumer<K, V>::position(const TopicPartition& partition, std::optional<Timeout> timeout) {
+  return valueOrThrow(backend_->position(partition, timeout));
 }
 
 template <class K, class V>
-OffsetMap Consumer<K, V>::committed(const TopicPartitions& partitions, std::optional<Millis> timeout) {
-  OffsetMap result;
-  throwIfError(backend_->committed(partitions, timeout, result));
-  return result;
+OffsetMap Consumer<K, V>::committed(const TopicPartitions& partitions, std::optional<Timeout> timeout) {
+  return valueOrThrow(backend_->committed(partitions, timeout));
 }
 
 template <class K, class V>
-auto Consumer<K, V>::beginningOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout) -> Offsets {
-  Offsets result;
-  throwIfError(backend_->beginningOffsets(partitions, timeout, result));
-  return result;
+auto Consumer<K, V>::beginningOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout) -> Offsets {
+  return valueOrThrow(backend_->beginningOffsets(partitions, timeout));
 }
 
 template <class K, class V>
-auto Consumer<K, V>::endOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout) -> Offsets {
-  Offsets result;
-  throwIfError(backend_->endOffsets(partitions, timeout, result));
-  return result;
+auto Consumer<K, V>::endOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout) -> Offsets {
+  return valueOrThrow(backend_->endOffsets(partitions, timeout));
 }
 
 template <class K, class V>
 std::map<TopicPartition, std::optional<OffsetAndTimestamp>> Consumer<K, V>::offsetsForTimes(
-    const Offsets& times, std::optional<Millis> timeout) {
-  std::map<TopicPartition, std::optional<OffsetAndTimestamp>> result;
-  throwIfError(backend_->offsetsForTimes(times, timeout, result));
-  return result;
+    const Offsets& times, std::optional<Timeout> timeout) {
+  return valueOrThrow(backend_->offsetsForTimes(times, timeout));
 }
 
 template <class K, class V>
-std::vector<PartitionInfo> Consumer<K, V>::partitionsFor(const std::string& topic, std::optional<Millis> timeout) {
-  std::vector<PartitionInfo> result;
-  throwIfError(backend_->partitionsFor(topic, timeout, result));
-  return result;
+std::vector<PartitionInfo> Consumer<K, V>::partitionsFor(const std::string& topic, std::optional<Timeout> timeout) {
+  return valueOrThrow(backend_->partitionsFor(topic, timeout));
 }
 
 template <class K, class V>
-std::map<std::string, std::vector<PartitionInfo>> Consumer<K, V>::listTopics(std::optional<Millis> timeout) {
-  std::map<std::string, std::vector<PartitionInfo>> result;
-  throwIfError(backend_->listTopics(timeout, result));
-  return result;
+std::map<std::string, std::vector<PartitionInfo>> Consumer<K, V>::listTopics(std::optional<Timeout> timeout) {
+  return valueOrThrow(backend_->listTopics(timeout));
 }
 
 template <class K, class V>
@@ -544,30 +562,22 @@ void Consumer<K, V>::resume(const TopicPartitions& partitions) {
 
 template <class K, class V>
 TopicPartitions Consumer<K, V>::paused() const {
-  TopicPartitions result;
-  throwIfError(backend_->paused(result));
-  return result;
+  return valueOrThrow(backend_->paused());
 }
 
 template <class K, class V>
 std::optional<std::int64_t> Consumer<K, V>::currentLag(const TopicPartition& partition) const {
-  std::optional<std::int64_t> result;
-  throwIfError(backend_->currentLag(partition, result));
-  return result;
+  return valueOrThrow(backend_->currentLag(partition));
 }
 
 template <class K, class V>
 ConsumerGroupMetadata Consumer<K, V>::groupMetadata() const {
-  ConsumerGroupMetadata result;
-  throwIfError(backend_->groupMetadata(result));
-  return result;
+  return valueOrThrow(backend_->groupMetadata());
 }
 
 template <class K, class V>
 Metrics Consumer<K, V>::metrics() const {
-  Metrics result;
-  throwIfError(backend_->metrics(result));
-  return result;
+  return valueOrThrow(backend_->metrics());
 }
 
 template <class K, class V>
@@ -581,7 +591,7 @@ void Consumer<K, V>::wakeup() noexcept {
 }
 
 template <class K, class V>
-void Consumer<K, V>::close(Millis timeout) {
+void Consumer<K, V>::close(Timeout timeout) {
   close(CloseOptions{.timeout = timeout});
 }
 
@@ -593,16 +603,12 @@ void Consumer<K, V>::close(const CloseOptions& options) {
 
 template <class K, class V>
 int Consumer<K, V>::readyDescriptor() {
-  int result = -1;
-  throwIfError(backend_->readyDescriptor(result));
-  return result;
+  return valueOrThrow(backend_->readyDescriptor());
 }
 
 template <class K, class V>
 RevocationToken Consumer<K, V>::extendRevocation() {
-  RevocationToken result;
-  throwIfError(backend_->extendRevocation(result));
-  return result;
+  return valueOrThrow(backend_->extendRevocation());
 }
 
 template <class K, class V>

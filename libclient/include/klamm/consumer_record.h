@@ -1,7 +1,7 @@
 #pragma once
 // A consumed record, and the exception for one that cannot be deserialized.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>

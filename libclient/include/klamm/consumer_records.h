@@ -1,7 +1,7 @@
 #pragma once
 // The result of poll().
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/consumer_record.h>
 #include <klamm/detail/poll_result.h>
@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <span>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -31,6 +32,9 @@ struct LoopAccess;
 /// that no iterator has reached. It finishes all of them instead if an iterator still exists, as on another thread, or
 /// if none has reached a record and no exception has destroyed the result. If you go through the records by jumps, as
 /// with `begin()[i]` or in reverse, all are finished. With enable.auto.commit=false, iterating has no effect.
+///
+/// If you use only `records[i]`, an automatic commit covers a record once the next poll finds that it and all before it
+/// in its partition were shown. That poll returns the others again. close() finishes none, so call commitSync() first.
 ///
 /// An iterator returns references that live as long as this object. You may move out a key or value, unless both are
 /// text or bytes. If both are views, it builds each record on access and returns it by value, and
@@ -55,6 +59,7 @@ class ConsumerRecords {
     [[nodiscard]] Iterator end() const noexcept { return iteratorAt<Iterator>(endPartition_, end_, false); }
     [[nodiscard]] std::size_t size() const noexcept { return end_ - first_; }
     [[nodiscard]] bool empty() const noexcept { return size() == 0; }
+    [[nodiscard]] typename Iterator::reference operator[](std::size_t index) const;
 
    private:
     friend class ConsumerRecords;
@@ -102,6 +107,15 @@ class ConsumerRecords {
   void begin() const&& = delete;
   void end() const&& = delete;
 
+  /// Returns a record as an iterator does. Throws IllegalArgumentException unless `index` is below size().
+  [[nodiscard]] typename Iterator::reference operator[](std::size_t index) const& { return all()[index]; }
+  [[nodiscard]] Record& operator[](std::size_t index) &
+    requires(!kIsPlain)
+  {
+    return const_cast<Record&>(all()[index]);
+  }
+  void operator[](std::size_t index) const&& = delete;
+
   [[nodiscard]] std::size_t count() const noexcept { return runs().empty() ? 0 : result_->fetched.count; }
   [[nodiscard]] std::size_t size() const noexcept { return count(); }
   [[nodiscard]] bool isEmpty() const noexcept { return count() == 0; }
@@ -146,6 +160,21 @@ inline Result ConsumerRecords<K, V>::Range::iteratorAt(std::size_t partition, st
     return {result_->fetched, partition, index, std::move(loop)};
   else
     return {records_, index, std::move(loop)};
+}
+
+template <class K, class V>
+auto ConsumerRecords<K, V>::Range::operator[](std::size_t index) const -> typename Iterator::reference {
+  if (index >= size()) throwError({ErrorCode::IllegalArgument, "there is no record at index " + std::to_string(index)});
+  index += first_;
+  detail::showRecord(*result_, index);
+  if constexpr (!kIsLazy) {
+    return records_[index];
+  } else {
+    if (records_ != nullptr) return {records_[index]};
+    const auto [partition, run, at] = detail::addressOf(*result_, index);
+    return detail::plainRecord<K, V>(*partition, *run, detail::decodeRecord(*run, at),
+                                     result_->fetched.owners[run->owner]);
+  }
 }
 
 template <class K, class V>

@@ -1,13 +1,13 @@
 #pragma once
 // Klamm's error type. Callbacks, per-key results and exceptions all carry it.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
+#include <klamm/callback.h>
 #include <klamm/detail/export.h>
 #include <klamm/detail/formatters.h>
 
 #include <cstdint>
-#include <functional>
 #include <iosfwd>
 #include <memory>
 #include <string>
@@ -17,7 +17,7 @@
 namespace klamm {
 
 /// Kafka's wire error codes (-1 and above) and local error codes (below -1000). Defined in errors.def.
-enum class KLAMM_EXPORT ErrorCode : std::int16_t {
+enum class ErrorCode : std::int16_t {
 #define KLAMM_ERROR(code, name, kafkaName, exception, retriable, sentence) name = code,
 #include <klamm/errors.def>
 #undef KLAMM_ERROR
@@ -72,11 +72,11 @@ class [[nodiscard]] KLAMM_EXPORT Error {
 };
 
 /// Receives the result of a non-blocking call, such as Producer::flushAsync().
-using DoneCallback = std::function<void(const Error&)>;
+using DoneCallback = Callback<void(const Error&)>;
 
-/// Prints a code's name and number: "LEADER_NOT_AVAILABLE (5)".
+/// These print a code as "LEADER_NOT_AVAILABLE (5)", and an error's message or "no error". So do std::format and fmt.
+/// If you use fmt 9, include it first.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, ErrorCode code);
-/// Prints an error's message, or "no error". So do std::format and fmt. If you use fmt 9, include it first.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const Error& error);
 
 }  // namespace klamm

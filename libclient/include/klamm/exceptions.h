@@ -6,11 +6,12 @@
 //     catch (const klamm::RetriableException&) { /* any other transient failure */ }
 //     catch (const klamm::KafkaException& e) { std::cerr << e.what() << '\n'; }
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 #include <klamm/error.h>
 #include <klamm/record.h>
+#include <klamm/result.h>
 
 #include <cstdint>
 #include <exception>
@@ -20,6 +21,7 @@
 #include <stdexcept>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 namespace klamm {
 
@@ -74,6 +76,7 @@ using ExceptionBase = std::conditional_t<Retriable, RetriableException, KafkaExc
     using Base::Base;                                                      \
   };
 #define KLAMM_ERROR_AGAIN(code, name, kafkaName, exception, retriable, sentence)
+
 #include <klamm/errors.def>
 #undef KLAMM_ERROR
 // NOLINTEND(bugprone-macro-parentheses)
@@ -142,6 +145,18 @@ class KLAMM_EXPORT LogTruncationException : public OffsetOutOfRangeException {
 /// Throws if `error` is set. This is where error values become exceptions.
 inline void throwIfError(Error error) {
   if (error) throwError(std::move(error));
+}
+template <class T>
+void throwIfError(const Result<T>& result) {
+  if (!result) [[unlikely]]
+    throwError(result.error());
+}
+
+/// Returns the value, or throws the exception for the error.
+template <class T>
+[[nodiscard]] T valueOrThrow(Result<T> result) {
+  throwIfError(result);
+  return *std::move(result);
 }
 
 }  // namespace klamm

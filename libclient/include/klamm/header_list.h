@@ -1,7 +1,7 @@
 #pragma once
-// The headers of a record to send, given as a braced list or an array.
+// The headers of a record to send, given as a braced list, an array or a map.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/headers.h>
 
@@ -55,6 +55,14 @@ class HeaderList {
              std::convertible_to<const Array&, std::span<const Header>>)
   HeaderList(Array&& headers) : view_(headers) {  // NOLINT(google-explicit-constructor)
     if constexpr (!std::is_lvalue_reference_v<Array>) own(view_);
+  }
+  /// Copies a std::map, or any other container of pairs, in its order.
+  template <class Pairs>
+    requires requires(const Pairs& pairs) { Item(pairs.begin()->first, pairs.begin()->second); }
+  HeaderList(const Pairs& pairs) {  // NOLINT(google-explicit-constructor)
+    std::vector<Header> headers;
+    for (const auto& [key, value] : pairs) headers.push_back(Item(key, value));
+    own(headers);
   }
   HeaderList(const HeaderList& other) { own(other); }
   HeaderList& operator=(const HeaderList& other);

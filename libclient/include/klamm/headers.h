@@ -1,9 +1,10 @@
 #pragma once
 // Record headers. Each has a text key and a value that is bytes or null. Headers are ordered and keys may repeat.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/formatters.h>
 
 #include <cstddef>
 #include <cstdint>

@@ -7,15 +7,15 @@
 // A client calls its interceptors in list order, and each one receives the output of the previous one. If an
 // interceptor throws, the client logs a warning and continues as if it had changed nothing.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
+#include <klamm/callback.h>
 #include <klamm/detail/export.h>
 #include <klamm/error.h>
 #include <klamm/headers.h>
 #include <klamm/record.h>
 
 #include <forward_list>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -42,7 +42,7 @@ class RecordStorage {
 
   /// Calls `callback` with this record's result, before onAcknowledgement() and on the same thread. Use it in onSend()
   /// for state that must travel with the record, such as a span. A consumer never calls it.
-  void whenAcknowledged(std::function<void(const RecordMetadata&, const Error&)> callback) {
+  void whenAcknowledged(Callback<void(const RecordMetadata&, const Error&)> callback) {
     callbacks_.push_back(std::move(callback));
   }
 
@@ -51,7 +51,7 @@ class RecordStorage {
   friend class detail::ProducerInterceptors;
 
   std::forward_list<std::string> kept_;
-  std::vector<std::function<void(const RecordMetadata&, const Error&)>> callbacks_;
+  std::vector<Callback<void(const RecordMetadata&, const Error&)>> callbacks_;
 };
 
 /// Observes or changes the records that a producer sends. Pass it in ProducerOptions::interceptors.

@@ -1,7 +1,7 @@
 #pragma once
 // Plain JSON, without a schema or a registry. It needs only libklamm and the application's nlohmann-json.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/json_checks.h>
 #include <klamm/exceptions.h>

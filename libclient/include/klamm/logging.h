@@ -1,9 +1,10 @@
 #pragma once
 // Client logging. Warnings and errors go to standard error unless you set a sink with Config::setLogger.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
-#include <functional>
+#include <klamm/callback.h>
+
 #include <string_view>
 
 namespace klamm {
@@ -15,6 +16,6 @@ enum class LogLevel { Debug, Info, Warn, Error };
 ///     config.setLogger([](klamm::LogLevel, std::string_view line) { std::cerr << line << '\n'; });
 ///
 /// Threading: may be called from several threads at once. Must not block for long or call the client.
-using LogSink = std::function<void(LogLevel, std::string_view line)>;
+using LogSink = Callback<void(LogLevel, std::string_view line)>;
 
 }  // namespace klamm

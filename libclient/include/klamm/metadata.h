@@ -1,7 +1,9 @@
 #pragma once
 // Cluster metadata as plain data: nodes, partitions and topics.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
+
+#include <klamm/detail/formatters.h>
 
 #include <compare>
 #include <cstdint>

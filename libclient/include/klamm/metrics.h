@@ -1,7 +1,7 @@
 #pragma once
 // Client metrics.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <string>
 #include <utility>

@@ -1,10 +1,11 @@
 #pragma once
 // Lets an application provide its own tokens for sasl.mechanism=OAUTHBEARER.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
+
+#include <klamm/callback.h>
 
 #include <chrono>
-#include <functional>
 #include <map>
 #include <string>
 
@@ -22,6 +23,6 @@ struct OAuthBearerToken {
 ///
 /// It runs on a separate thread and may block, but close() waits for it. It must not call the client. Clients that
 /// share it may call it at the same time.
-using OAuthBearerTokenCallback = std::function<OAuthBearerToken()>;
+using OAuthBearerTokenCallback = Callback<OAuthBearerToken()>;
 
 }  // namespace klamm

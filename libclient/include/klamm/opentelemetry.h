@@ -12,7 +12,7 @@
 // The trace context travels in the record's headers. A null or malformed header is ignored. Spans never contain a
 // record's key, value or headers. A failed span therefore has the error's type, but not its message.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/attempt.h>
 #include <klamm/consumer_record.h>

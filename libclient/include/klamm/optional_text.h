@@ -1,7 +1,9 @@
 #pragma once
 // A key or value that is text or null.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
+
+#include <klamm/detail/formatters.h>
 
 #include <concepts>
 #include <iosfwd>
@@ -37,10 +39,11 @@ class OptionalText : public std::optional<Text> {
     return *this;
   }
 
-  /// Prints the text in quotes, or null.
+  /// Returns the text in quotes, or "null". That is what << and std::format print.
+  [[nodiscard]] std::string toString() const { return *this ? '"' + std::string(**this) + '"' : "null"; }
   template <class Traits>
   friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, const OptionalText& text) {
-    return text ? out << '"' << *text << '"' : out << "null";
+    return out << text.toString();
   }
 };
 
@@ -79,3 +82,6 @@ template <class T>
 using Nullable = std::conditional_t<detail::StandardText<T>, OptionalText<T>, std::optional<T>>;
 
 }  // namespace klamm
+
+template <class Text, std::same_as<char> Char>
+struct std::formatter<klamm::OptionalText<Text>, Char> : klamm::detail::StandardFormatter<Char> {};

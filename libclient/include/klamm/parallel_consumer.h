@@ -1,7 +1,7 @@
 #pragma once
 // Handles many records at once, with retries, dead letters and delays.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/attempt.h>
 #include <klamm/config.h>
@@ -10,6 +10,7 @@
 #include <klamm/detail/parallel_backend.h>
 #include <klamm/detail/record_decoding.h>
 #include <klamm/parallel_options.h>
+#include <klamm/timeout.h>
 
 #include <exception>
 #include <new>
@@ -71,8 +72,7 @@ class ParallelConsumer {
   /// then abandons them (see Attempt::stopToken). It takes up to 5 s more to commit and to leave the group. It returns
   /// only when all handlers have returned, because they may use your variables. A second call can shorten the timeout.
   /// A deserializer's wait for a schema registry ends at once, and its record stays unfinished.
-  /// Throws IllegalArgumentException for a negative timeout, and nothing else.
-  void stop(std::optional<Millis> timeout = {});
+  void stop(std::optional<Timeout> timeout = {});
 
   /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
   /// or a delay), buffered-bytes, assigned-partitions, paused-partitions, records-processed-total, retries-total (in
@@ -115,9 +115,7 @@ ParallelConsumer<K, V>::ParallelConsumer(const Config& config, ParallelOptions<K
                                            .topicDelays = std::move(options.topicDelays),
                                            .drainTimeout = options.drainTimeout,
                                            .sessionTimeout = options.sessionTimeout};
-  Error error;
-  backend_ = detail::Owned(detail::makeParallelBackend(config, std::move(untyped), error));
-  throwIfError(std::move(error));
+  backend_ = detail::Owned(valueOrThrow(detail::makeParallelBackend(config, std::move(untyped))));
 }
 
 template <class K, class V>
@@ -140,8 +138,7 @@ void ParallelConsumer<K, V>::run(const std::vector<std::string>& topics, const H
 }
 
 template <class K, class V>
-void ParallelConsumer<K, V>::stop(std::optional<Millis> timeout) {
-  if (timeout && *timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
+void ParallelConsumer<K, V>::stop(std::optional<Timeout> timeout) {
   if (backend_) backend_->stop(timeout);
 }
 

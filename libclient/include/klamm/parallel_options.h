@@ -1,7 +1,7 @@
 #pragma once
 // The settings of a ParallelConsumer.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/serializer.h>

@@ -1,7 +1,7 @@
 #pragma once
 // Chooses the partition for a record that does not specify one.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>

@@ -1,7 +1,7 @@
 #pragma once
 // Sends records to topics.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/config.h>
@@ -17,6 +17,7 @@
 #include <klamm/record.h>
 #include <klamm/send_future.h>
 #include <klamm/serializer.h>
+#include <klamm/timeout.h>
 
 #include <concepts>
 #include <exception>
@@ -126,7 +127,7 @@ class Producer {
   void flush();
 
   /// Like flush(), but throws TimeoutException after `timeout`. The remaining records stay queued and are still sent.
-  void flush(Millis timeout);
+  void flush(Timeout timeout);
 
   // Transactions. These calls need transactional.id. With it, send() works only inside a transaction. Each call blocks
   // for up to max.block.ms. Make one call at a time, and none from a callback. Handle exceptions as follows:
@@ -170,9 +171,8 @@ class Producer {
   /// Closes the producer and stops its I/O thread. Rejects new records and waits up to `timeout` for pending ones. The
   /// rest fail with Closed, and their callbacks run. It is safe to close twice. Inside a callback, the timeout counts
   /// as 0, as in Java, so no further record is sent. Aborts an open transaction if time remains. With acks=0, also
-  /// waits until the brokers have read the last records, for up to request.timeout.ms. A negative timeout throws
-  /// IllegalArgumentException, and the producer stays open.
-  void close(Millis timeout = Millis::max());
+  /// waits until the brokers have read the last records, for up to request.timeout.ms.
+  void close(Timeout timeout = Millis::max());
 
   // For event loops. These calls never block, so callbacks may use them too. Unless the call throws or refuses its
   // record, the callback runs exactly once: on the I/O thread, or inside the call if the result is known at once.
@@ -196,7 +196,7 @@ class Producer {
   void sendOrQueue(const Record& record, SendCallback callback);
 
   /// These work like the calls without "Async", but pass the result to `callback`.
-  void flushAsync(DoneCallback callback, Millis timeout = Millis::max());
+  void flushAsync(DoneCallback callback, Timeout timeout = Millis::max());
   void initTransactionsAsync(DoneCallback callback);
   void sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
                                      DoneCallback callback);
@@ -205,7 +205,7 @@ class Producer {
 
   /// Like close(), but calls `callback` once every record has its result. The destructor then stops the I/O thread
   /// and closes the interceptors, without waiting for a broker.
-  void closeAsync(DoneCallback callback, Millis timeout = Millis::max());
+  void closeAsync(DoneCallback callback, Timeout timeout = Millis::max());
 
  private:
   friend struct detail::SendAccess;
@@ -216,17 +216,17 @@ class Producer {
                                      detail::BuiltInSerializable<V> && !detail::HasEncoder<V>;
 
   // These return an error if the backend refuses the record, whose callback then never runs.
-  [[gnu::always_inline]] inline Error submit(Mode mode, const Record& record, SendCallback&& callback,
-                                             detail::SendState* future = nullptr);
-  [[gnu::always_inline]] inline Error enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
-                                              std::optional<BytesView> value, std::span<const Header> headers,
-                                              SendCallback&& callback, detail::SendState* future,
-                                              std::optional<unsigned> transaction = {});
-  [[gnu::noinline]] Error serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
-                                           detail::SendState* future);
+  [[gnu::always_inline]] inline Status submit(Mode mode, const Record& record, SendCallback&& callback,
+                                              detail::SendState* future = nullptr);
+  [[gnu::always_inline]] inline Status enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
+                                               std::optional<BytesView> value, std::span<const Header> headers,
+                                               SendCallback&& callback, detail::SendState* future,
+                                               std::optional<unsigned> transaction = {});
+  [[gnu::noinline]] Status serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
+                                            detail::SendState* future);
   /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
   template <class Next>
-  Error intercept(const Record& record, SendCallback&& callback, Next next);
+  Status intercept(const Record& record, SendCallback&& callback, Next next);
 
   template <class ConsumedKey, class ConsumedValue>
   void forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
@@ -252,9 +252,7 @@ Producer<K, V>::Producer(const Config& config) : Producer(config, {}) {
 template <class K, class V>
 Producer<K, V>::Producer(const Config& config, ProducerOptions<K, V> options) : options_(std::move(options)) {
   checkSerializers();
-  std::unique_ptr<detail::ProducerBackend> backend;
-  throwIfError(detail::makeProducerBackend(config, options_.partitioner, backend));
-  backend_ = detail::Owned(std::move(backend));
+  backend_ = detail::Owned(valueOrThrow(detail::makeProducerBackend(config, options_.partitioner)));
   installInterceptors(config);
 }
 
@@ -276,13 +274,12 @@ Producer<K, V>& Producer<K, V>::operator=(Producer&& other) noexcept {
 
 template <class K, class V>
 inline void Producer<K, V>::send(const Record& record, SendCallback callback) {
-  if (Error error = submit(Mode::Block, record, std::move(callback))) [[unlikely]]
-    throwError(std::move(error));
+  throwIfError(submit(Mode::Block, record, std::move(callback)));
 }
 
 template <class K, class V>
-inline Error Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback,
-                                    detail::SendState* future) {
+inline Status Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback,
+                                     detail::SendState* future) {
   if constexpr (kIsBuiltIn) {
     if (!interceptors_ && !options_.keySerializer && !options_.valueSerializer) [[likely]] {
       detail::NumberBytes keyBuffer;
@@ -357,15 +354,13 @@ void Producer<K, V>::flush() {
 }
 
 template <class K, class V>
-void Producer<K, V>::flush(Millis timeout) {
+void Producer<K, V>::flush(Timeout timeout) {
   throwIfError(backend_->flush(timeout));
 }
 
 template <class K, class V>
 std::vector<PartitionInfo> Producer<K, V>::partitionsFor(std::string_view topic) {
-  std::vector<PartitionInfo> partitions;
-  throwIfError(backend_->partitionsFor(topic, partitions));
-  return partitions;
+  return valueOrThrow(backend_->partitionsFor(topic));
 }
 
 template <class K, class V>
@@ -374,16 +369,16 @@ Metrics Producer<K, V>::metrics() const {
 }
 
 template <class K, class V>
-void Producer<K, V>::close(Millis timeout) {
+void Producer<K, V>::close(Timeout timeout) {
   if (backend_) throwIfError(backend_->close(timeout));
   if (interceptors_) interceptors_->close();
 }
 
 template <class K, class V>
-inline Error Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
-                                     std::optional<BytesView> value, std::span<const Header> headers,
-                                     SendCallback&& callback, detail::SendState* future,
-                                     std::optional<unsigned> transaction) {
+inline Status Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
+                                      std::optional<BytesView> value, std::span<const Header> headers,
+                                      SendCallback&& callback, detail::SendState* future,
+                                      std::optional<unsigned> transaction) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
   detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers, .future = future};
@@ -397,8 +392,8 @@ inline Error Producer<K, V>::enqueue(Mode mode, const Record& record, std::optio
 }
 
 template <class K, class V>
-Error Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
-                                       detail::SendState* future) {
+Status Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
+                                        detail::SendState* future) {
   // Otherwise a slow interceptor or serializer could carry the record into the next transaction.
   const unsigned transaction = backend_->transactionNumber();
   return intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
@@ -414,7 +409,7 @@ Error Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCa
 
 template <class K, class V>
 template <class Next>
-Error Producer<K, V>::intercept(const Record& record, SendCallback&& callback, Next next) {
+Status Producer<K, V>::intercept(const Record& record, SendCallback&& callback, Next next) {
   if constexpr (std::is_move_constructible_v<Record>) {
     if (interceptors_) return interceptors_->send(record, std::move(callback), next);
   } else {
@@ -465,9 +460,10 @@ void Producer<K, V>::abortTransaction() {
 
 template <class K, class V>
 Error Producer<K, V>::trySend(const Record& record, SendCallback callback) {
-  Error error = submit(Mode::Refuse, record, std::move(callback));
-  if (error && error.code() != ErrorCode::WouldBlock) throwError(std::move(error));
-  return error;
+  Status queued = submit(Mode::Refuse, record, std::move(callback));
+  if (queued) return {};
+  if (queued.error().code() != ErrorCode::WouldBlock) throwError(std::move(queued).error());
+  return std::move(queued).error();
 }
 
 template <class K, class V>
@@ -481,7 +477,7 @@ void Producer<K, V>::whenWritable(DoneCallback callback) {
 }
 
 template <class K, class V>
-void Producer<K, V>::flushAsync(DoneCallback callback, Millis timeout) {
+void Producer<K, V>::flushAsync(DoneCallback callback, Timeout timeout) {
   throwIfError(backend_->flushAsync(timeout, std::move(callback)));
 }
 
@@ -507,7 +503,7 @@ void Producer<K, V>::abortTransactionAsync(DoneCallback callback) {
 }
 
 template <class K, class V>
-void Producer<K, V>::closeAsync(DoneCallback callback, Millis timeout) {
+void Producer<K, V>::closeAsync(DoneCallback callback, Timeout timeout) {
   throwIfError(backend_->closeAsync(timeout, std::move(callback)));
 }
 

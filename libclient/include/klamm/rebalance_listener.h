@@ -1,12 +1,12 @@
 #pragma once
 // Notifies the application when a group member gains or loses partitions.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
+#include <klamm/callback.h>
 #include <klamm/detail/export.h>
 #include <klamm/record.h>
 
-#include <functional>
 #include <memory>
 #include <utility>
 
@@ -44,9 +44,9 @@ class KLAMM_EXPORT RebalanceListener {
 /// Without onPartitionsLost, lost partitions are passed to onPartitionsRevoked, where a commit then throws.
 /// Threading: as RebalanceListener.
 struct RebalanceCallbacks {
-  std::function<void(const TopicPartitions&)> onPartitionsRevoked = {};
-  std::function<void(const TopicPartitions&)> onPartitionsAssigned = {};
-  std::function<void(const TopicPartitions&)> onPartitionsLost = {};
+  Callback<void(const TopicPartitions&)> onPartitionsRevoked = {};
+  Callback<void(const TopicPartitions&)> onPartitionsAssigned = {};
+  Callback<void(const TopicPartitions&)> onPartitionsLost = {};
 };
 
 /// Keeps revoked partitions from moving to another member; see Consumer::extendRevocation(). The revocation continues

@@ -1,7 +1,7 @@
 #pragma once
 // Data types shared by the three clients: records, partitions and offsets. std::nullopt always means Kafka's null.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>
@@ -9,6 +9,7 @@
 #include <klamm/header_list.h>
 #include <klamm/headers.h>
 #include <klamm/optional_text.h>
+#include <klamm/optional_timestamp.h>
 #include <klamm/topic_name.h>
 
 #include <compare>
@@ -58,8 +59,8 @@ struct OffsetAndTimestamp {
 ///     producer.send({.topic = "orders", .key = "k1"}, callback);               // value == nullopt: a tombstone
 ///
 /// The key and the value are a std::optional, or for text an OptionalText, which also takes nullptr. Views must stay
-/// valid only until send() returns, because send() encodes the record. `timestamp` is in milliseconds since the Unix
-/// epoch and defaults to the current time.
+/// valid only until send() returns, because send() encodes the record. `timestamp` is a time_point of the system
+/// clock, or milliseconds since the Unix epoch. It defaults to the current time.
 ///
 /// A named record does not own a key or value of a view type, and a named array of headers does not own their text. Do
 /// not fill them from temporary strings. Threading: value type.
@@ -67,7 +68,7 @@ template <class K, class V>
 struct ProducerRecord {
   TopicName topic = {};
   std::optional<std::int32_t> partition = {};  ///< absent: the partitioner chooses
-  std::optional<std::int64_t> timestamp = {};
+  OptionalTimestamp timestamp = {};
   Nullable<K> key = {};
   Nullable<V> value = {};
   HeaderList headers = {};
@@ -86,7 +87,8 @@ struct RecordMetadata {
 };
 
 /// These print "orders-3", "[orders-0, orders-1]", "42 (epoch 1)", "{orders-0=42}", "42 at 1700000000000 ms" and
-/// "orders-3@42". std::format and fmt also print a TopicPartition. If you use fmt 9, include it first.
+/// "orders-3@42". std::format and fmt print the same, but a map as "{orders-0: 42}". They also print a Header,
+/// a Node and a PartitionInfo. If you use fmt 9, include it first.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);

@@ -1,11 +1,12 @@
 #pragma once
 // The result of a send() without a callback.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 #include <klamm/detail/producer_backend.h>
 #include <klamm/record.h>
+#include <klamm/result.h>
 
 #include <chrono>
 #include <future>
@@ -19,7 +20,7 @@ class Producer;
 /// Gives the result of one record. Works like std::future<RecordMetadata>, with two additions:
 /// - If linger.ms is not set, a thread that blocks here ends the lingering of the record's batch. Threads that wait at
 ///   the same time still share requests.
-/// - If the record fails and you destroy the future without calling get(), the producer logs the failure, at most one
+/// - If the record fails and you destroy the future without reading it, the producer logs the failure, at most one
 ///   line in 10 seconds. A record of a transaction is not logged, because its failure fails the commit.
 ///
 /// A future may outlive its producer. Its failure then goes to standard error, because the log sink may be gone. Do not
@@ -34,12 +35,15 @@ class KLAMM_EXPORT SendFuture {
   /// Does not wait, and does not cancel the record.
   ~SendFuture() = default;
 
-  /// Returns false for a default-constructed future, after a move and after get(). The other methods then throw
-  /// IllegalStateException.
+  /// Returns false for a default-constructed future, after a move, and after get() or result(). The other methods then
+  /// throw IllegalStateException.
   [[nodiscard]] bool valid() const noexcept { return state_ != nullptr; }
 
   /// Blocks like wait(). Then returns the record's metadata or throws its error.
   RecordMetadata get();
+
+  /// Like get(), but returns the record's error instead of throwing it. The result is a std::expected.
+  [[nodiscard]] Result<RecordMetadata> result();
 
   /// Blocks until the record has succeeded or failed, for up to delivery.timeout.ms.
   void wait() const;

@@ -3,7 +3,7 @@
 // same encoding as Kafka's serializers. Bytes are a BytesView, or a std::vector of std::byte or std::uint8_t. For
 // another type, specialize Codec or pass a Serializer and a Deserializer.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>

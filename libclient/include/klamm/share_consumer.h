@@ -1,7 +1,7 @@
 #pragma once
 // The share consumer: takes records from a topic as from a work queue.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/config.h>
 #include <klamm/consumer_records.h>
@@ -9,6 +9,7 @@
 #include <klamm/detail/owned.h>
 #include <klamm/detail/share_backend.h>
 #include <klamm/exceptions.h>
+#include <klamm/timeout.h>
 
 #include <chrono>
 #include <cstdint>
@@ -94,7 +95,7 @@ class ShareConsumer {
   /// Throws UnsupportedVersionException if the cluster has no share groups. May also throw WakeupException,
   /// TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException, GroupMaxSizeReachedException, or
   /// GroupIdNotFoundException if group.id names another kind of group.
-  [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
+  [[nodiscard]] ConsumerRecords<K, V> poll(Timeout timeout, std::stop_token stop = {}) {
     detail::cancellationPoint();
     return pollWith(timeout, {.stop = std::move(stop)});
   }
@@ -109,13 +110,13 @@ class ShareConsumer {
   }
   /// Like acknowledge(record, type). It also works for the record of a RecordDeserializationException.
   void acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset, AcknowledgeType type) {
-    if (Error error = backend_->acknowledge(topic, partition, offset, type)) throwError(std::move(error));
+    throwIfError(backend_->acknowledge(topic, partition, offset, type));
   }
 
   /// Sends the acknowledgements, and blocks for up to `timeout` or default.api.timeout.ms. Returns each partition's
   /// result instead of throwing it: InvalidRecordState if a lock has expired, NotLeaderOrFollower or NetworkException
   /// if the locks were lost, or RequestTimedOut. Those records may be delivered again. May throw WakeupException.
-  AcknowledgementResults commitSync(std::optional<Millis> timeout = {});
+  AcknowledgementResults commitSync(std::optional<Timeout> timeout = {});
 
   /// Sends the acknowledgements without waiting.
   void commitAsync() { throwIfError(backend_->commitAsync()); }
@@ -142,7 +143,7 @@ class ShareConsumer {
 
   /// Sends the acknowledgements, releases all other records, leaves the group and stops the I/O thread. Blocks for up
   /// to `timeout`. It never accepts records by itself, so in implicit mode, call commitSync() first.
-  void close(Millis timeout = std::chrono::seconds(30)) {
+  void close(Timeout timeout = std::chrono::seconds(30)) {
     if (backend_) throwIfError(backend_->close(timeout));
   }
 
@@ -156,13 +157,13 @@ class ShareConsumer {
 
   /// Like commitSync(), but passes the result to `callback`, which needs no poll(). It runs on the I/O thread, or
   /// inside this call or close(). It must not block or call the consumer.
-  void commitWithRetries(AcknowledgementResultsCallback callback, std::optional<Millis> timeout = {}) {
+  void commitWithRetries(AcknowledgementResultsCallback callback, std::optional<Timeout> timeout = {}) {
     throwIfError(backend_->commitWithRetries(timeout, std::move(callback)));
   }
 
   /// Starts to close the consumer. Keep polling: poll() returns no more records, and accepts none. The last poll()
   /// calls `callback`, which must not destroy the consumer. If the consumer is already closed, this call does.
-  void closeAsync(DoneCallback callback, Millis timeout = std::chrono::seconds(30)) {
+  void closeAsync(DoneCallback callback, Timeout timeout = std::chrono::seconds(30)) {
     throwIfError(backend_->closeAsync(timeout, std::move(callback)));
   }
 
@@ -180,9 +181,7 @@ class ShareConsumer {
 template <class K, class V>
 ShareConsumer<K, V>::ShareConsumer(const Config& config, ShareConsumerOptions<K, V> options)
     : ShareConsumer(std::unique_ptr<detail::ShareConsumerBackend>(), std::move(options)) {
-  Error error;
-  backend_ = detail::Owned(detail::makeShareConsumerBackend(config, error));
-  throwIfError(std::move(error));
+  backend_ = detail::Owned(valueOrThrow(detail::makeShareConsumerBackend(config)));
 }
 
 template <class K, class V>
@@ -195,9 +194,7 @@ ShareConsumer<K, V>::ShareConsumer(std::unique_ptr<detail::ShareConsumerBackend>
 
 template <class K, class V>
 std::vector<std::string> ShareConsumer<K, V>::subscription() const {
-  std::vector<std::string> result;
-  throwIfError(backend_->subscription(result));
-  return result;
+  return valueOrThrow(backend_->subscription());
 }
 
 template <class K, class V>
@@ -211,39 +208,31 @@ ConsumerRecords<K, V> ShareConsumer<K, V>::pollWith(Millis timeout, detail::Poll
   }
   detail::TypedDecoder<K, V> decoder(deserializers_);
   options.decoder = &decoder;
-  Error error = backend_->poll(timeout, result, options);
-  if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
-  throwIfError(std::move(error));
+  const Status polled = backend_->poll(timeout, result, options);
+  if (!polled && polled.error().code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
+  throwIfError(polled);
   auto records = decoder.take(result ? result->fetched.count : 0);
   return {std::move(result), std::move(records)};
 }
 
 template <class K, class V>
-AcknowledgementResults ShareConsumer<K, V>::commitSync(std::optional<Millis> timeout) {
-  AcknowledgementResults result;
-  throwIfError(backend_->commitSync(timeout, result));
-  return result;
+AcknowledgementResults ShareConsumer<K, V>::commitSync(std::optional<Timeout> timeout) {
+  return valueOrThrow(backend_->commitSync(timeout));
 }
 
 template <class K, class V>
 std::optional<Millis> ShareConsumer<K, V>::acquisitionLockTimeoutMs() const {
-  std::optional<Millis> result;
-  throwIfError(backend_->acquisitionLockTimeoutMs(result));
-  return result;
+  return valueOrThrow(backend_->acquisitionLockTimeoutMs());
 }
 
 template <class K, class V>
 Metrics ShareConsumer<K, V>::metrics() const {
-  Metrics result;
-  throwIfError(backend_->metrics(result));
-  return result;
+  return valueOrThrow(backend_->metrics());
 }
 
 template <class K, class V>
 int ShareConsumer<K, V>::readyDescriptor() {
-  int result = -1;
-  throwIfError(backend_->readyDescriptor(result));
-  return result;
+  return valueOrThrow(backend_->readyDescriptor());
 }
 
 }  // namespace klamm

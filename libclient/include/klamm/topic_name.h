@@ -1,7 +1,9 @@
 #pragma once
 // The topic of a record to send.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
+
+#include <klamm/detail/formatters.h>
 
 #include <array>
 #include <concepts>
@@ -57,3 +59,7 @@ inline void TopicName::own(std::string_view name) {
 }
 
 }  // namespace klamm
+
+/// Without this, std::format would print a range of characters.
+template <std::same_as<char> Char>
+struct std::formatter<klamm::TopicName, Char> : std::formatter<std::string_view, Char> {};

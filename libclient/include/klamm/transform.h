@@ -1,8 +1,9 @@
 #pragma once
 // Reads from Kafka and writes to Kafka exactly once.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
+#include <klamm/callback.h>
 #include <klamm/consumer.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/producer.h>
@@ -12,7 +13,6 @@
 #include <concepts>
 #include <condition_variable>
 #include <cstddef>
-#include <functional>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -33,11 +33,11 @@ struct TransformOptions {
   Millis retryBackoff = Millis(200);
   /// Handles a record that cannot be deserialized, inside a transaction that also moves the group past the record.
   /// Forward the record to a dead-letter topic, or do nothing to skip it. If this is not set, the loop throws.
-  std::function<void(const RecordDeserializationException&)> onBadRecord = {};
+  Callback<void(const RecordDeserializationException&)> onBadRecord = {};
   /// Runs after each commit that has moved past some input, with the number of records that it covered.
-  std::function<void(std::size_t)> onCommit = {};
+  Callback<void(std::size_t)> onCommit = {};
   /// Runs after a failed transaction was aborted.
-  std::function<void(const Error&)> onAbort = {};
+  Callback<void(const Error&)> onAbort = {};
 };
 
 /// Runs a consume-transform-produce loop. For each poll it begins a transaction, calls `transform` with each record,
@@ -149,8 +149,7 @@ class TransformLoop {
   /// Leaves out partitions with `polled` records. Those were read before the reset, so their offsets must come first.
   template <class Consumer, class Producer>
   void commitResets(Consumer& consumer, Producer& producer, std::span<const PartitionRun> polled) {
-    OffsetMap resets;
-    if (backend_.heldResets(resets)) return;  // the next poll reports the error
+    OffsetMap resets = backend_.heldResets().value_or(OffsetMap());  // the next poll reports an error
     for (const PartitionRun& progress : polled) resets.erase(*progress.partition);
     if (resets.empty()) return;
     const bool isCommitted = transact(consumer, producer, [&] { return resets; }, /*work=*/[] {}, /*rewind=*/[] {});

@@ -1,7 +1,7 @@
 #pragma once
 // The version of the library. docs/compatibility.md says what stays compatible between versions.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 

@@ -101,23 +101,23 @@ std::string findField(const AclBindingFilter& filter, std::initializer_list<std:
 }
 
 /// Kafka closes the connection if a request has an unknown value, so the call would be retried until its timeout.
-Error checkFilter(const AclBindingFilter& filter) {
+Status checkFilter(const AclBindingFilter& filter) {
   const std::string field = findField(filter, {"UNKNOWN"});
-  return field.empty() ? Error() : Error(ErrorCode::InvalidRequest, "Invalid ACL filter: " + field);
+  return field.empty() ? Status() : fail(ErrorCode::InvalidRequest, "Invalid ACL filter: " + field);
 }
-Error checkCreation(const AclBinding& acl) {
+Status checkCreation(const AclBinding& acl) {
   const std::string field = findField(acl.toFilter(), {"UNKNOWN", "ANY", "MATCH"});
-  return field.empty() ? Error() : Error(ErrorCode::InvalidRequest, "Invalid ACL creation: " + field);
+  return field.empty() ? Status() : fail(ErrorCode::InvalidRequest, "Invalid ACL creation: " + field);
 }
 
 /// Expects each key, and leaves the distinct valid ones in `keys`.
 template <class Key, class T>
-void expectValid(std::vector<Key>& keys, Error (*check)(const Key&), ResultCollector<Key, T>& collector) {
+void expectValid(std::vector<Key>& keys, Status (*check)(const Key&), ResultCollector<Key, T>& collector) {
   collector.expectDistinct(keys);
   std::erase_if(keys, [&](const Key& key) {
-    const Error error = check(key);
-    if (error) collector.fail(key, error);
-    return static_cast<bool>(error);
+    const Status valid = check(key);
+    if (!valid) collector.fail(key, valid.error());
+    return !valid;
   });
 }
 
@@ -164,8 +164,8 @@ void createAcls(Router& router, std::vector<AclBinding> acls, const AdminOptions
 
 void describeAcls(Router& router, AclBindingFilter filter, const AdminOptions& options,
                   OutcomeCallback<std::vector<AclBinding>> done) {
-  if (Error error = checkFilter(filter)) {
-    done({std::move(error), {}});
+  if (const Status valid = checkFilter(filter); !valid) {
+    done({valid.error(), {}});
     return;
   }
   auto spec = specOf<DescribeAclsRequest>(router, "describing ACLs", Route::anyNode().orActiveController(), options);

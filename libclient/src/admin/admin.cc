@@ -157,7 +157,7 @@ std::unique_ptr<detail::NetworkAdmin> startNetwork(const Config& config) {
 
 Admin::Admin(const Config& config) : Admin(startNetwork(config)) {}
 Admin::Admin(std::unique_ptr<detail::NetworkAdmin> network)
-    : calls_(detail::PendingCalls::make()), network_(std::move(network)) {}
+    : calls_(std::make_unique<detail::PendingCalls>()), network_(std::move(network)) {}
 Admin::~Admin() { close(); }
 Admin::Admin(Admin&&) noexcept = default;
 Admin& Admin::operator=(Admin&& other) noexcept {
@@ -539,8 +539,7 @@ AdminResult<std::string, void> Admin::alterUserScramCredentials(std::vector<User
 
 Metrics Admin::metrics() const { return network_->metrics(); }
 
-void Admin::close(Millis timeout) {
-  throwIfError(checkTimeout(timeout));
+void Admin::close(Timeout timeout) {
   if (!network_) return;
   calls_->drain(timeout);
   network_->close();

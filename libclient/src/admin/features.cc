@@ -25,14 +25,14 @@ FeatureMetadata featuresOf(const ApiVersionsResponse& response) {
 }
 
 /// Performs the same local checks as Kafka's FeatureUpdate and admin client.
-Error errorIn(const std::string& feature, const FeatureUpdate& update) {
+Status checkUpdate(const std::string& feature, const FeatureUpdate& update) {
   if (feature.find_first_not_of(" \t") == std::string::npos)
-    return {ErrorCode::IllegalArgument, "the name of a feature is empty"};
-  if (update.maxVersionLevel < 0) return {ErrorCode::IllegalArgument, "Cannot specify a negative version level."};
+    return fail(ErrorCode::IllegalArgument, "the name of a feature is empty");
+  if (update.maxVersionLevel < 0) return fail(ErrorCode::IllegalArgument, "Cannot specify a negative version level.");
   if (update.maxVersionLevel == 0 && update.upgradeType == FeatureUpdate::UpgradeType::Upgrade)
-    return {ErrorCode::IllegalArgument,
-            "The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the provided "
-            "maxVersionLevel:0 is < 1."};
+    return fail(ErrorCode::IllegalArgument,
+                "The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the provided "
+                "maxVersionLevel:0 is < 1.");
   return {};
 }
 
@@ -66,8 +66,8 @@ void updateFeatures(Router& router, std::map<std::string, FeatureUpdate> updates
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   for (const auto& [feature, update] : updates) collector->expect(feature);
   for (const auto& [feature, update] : updates) {
-    if (const Error error = errorIn(feature, update)) {
-      collector->failRest(error);  // all or none
+    if (const Status valid = checkUpdate(feature, update); !valid) {
+      collector->failRest(valid.error());  // all or none
       return;
     }
   }

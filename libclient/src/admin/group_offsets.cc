@@ -61,13 +61,15 @@ OffsetFetchRequest offsetFetch(const std::string& group, const std::optional<Top
 
 /// Extracts one group's offsets and returns the first error. Works for both response layouts.
 template <class Topics>
-Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
+Result<OffsetMap> takeOffsets(const Topics& topics) {
+  OffsetMap offsets;
   for (const auto& topic : topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.errorCode == ErrorCode::UnknownTopicOrPartition) continue;   // it has no committed offset
       if (partition.errorCode == ErrorCode::TopicAuthorizationFailed) continue;  // as when all offsets are listed
       if (partition.errorCode != ErrorCode::None)
-        return client::errorAbout(partition.errorCode, TopicPartition{topic.name, partition.partitionIndex}.toString());
+        return fail(
+            client::errorAbout(partition.errorCode, TopicPartition{topic.name, partition.partitionIndex}.toString()));
       if (partition.committedOffset < 0) continue;
       auto& committed = offsets[{topic.name, partition.partitionIndex}];
       committed.offset = partition.committedOffset;
@@ -76,17 +78,17 @@ Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
     }
   }
   client::hideNotes(offsets);
-  return Error();
+  return offsets;
 }
 
-Error offsetsIn(const OffsetFetchResponse& response, OffsetMap& offsets) {
+Result<OffsetMap> offsetsIn(const OffsetFetchResponse& response) {
   if (response.groups.empty()) {
-    if (response.errorCode != ErrorCode::None) return response.errorCode;
-    return takeOffsets(response.topics, offsets);
+    if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
+    return takeOffsets(response.topics);
   }
   const auto& group = response.groups.front();
-  if (group.errorCode != ErrorCode::None) return group.errorCode;
-  return takeOffsets(group.topics, offsets);
+  if (group.errorCode != ErrorCode::None) return fail(group.errorCode);
+  return takeOffsets(group.topics);
 }
 
 }  // namespace
@@ -105,17 +107,13 @@ void listConsumerGroupOffsets(Router& router, std::map<std::string, std::optiona
       return offsetFetch(group, partitions, stable, version);
     };
     spec.retriableError = [](const auto& response) {
-      OffsetMap ignored;
-      const Error error = offsetsIn(response, ignored);
-      return errorIfRetriable(protocol::ApiKey::OffsetFetch, error.code());
+      return errorIfRetriable(protocol::ApiKey::OffsetFetch, errorCodeOf(offsetsIn(response)));
     };
     spec.done = [group = group, collector](Result<OffsetFetchResponse> response) {
-      OffsetMap offsets;
-      Error error = response ? offsetsIn(*response, offsets) : response.error();
-      if (error)
-        collector->fail(group, std::move(error));
+      if (Result<OffsetMap> offsets = response.and_then(offsetsIn))
+        collector->set(group, *std::move(offsets));
       else
-        collector->set(group, std::move(offsets));
+        collector->fail(group, std::move(offsets).error());
     };
     RoutedCall<OffsetFetchRequest>::start(router, std::move(spec));
   }

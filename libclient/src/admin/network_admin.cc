@@ -43,8 +43,7 @@ Result<std::unique_ptr<NetworkAdmin>> NetworkAdmin::start(const Config& config) 
   const Log log = client::logOf(config, settings.clientId);
   KLAMM_TRY_ASSIGN(auto client, client::Client::start(std::move(settings), log));
   client->metadata().requestUpdate("starting");  // later calls must not depend on the bootstrap addresses
-  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  return std::unique_ptr<NetworkAdmin>(::new NetworkAdmin(std::move(client), timeout));
+  return std::make_unique<NetworkAdmin>(std::move(client), timeout);
 }
 
 }  // namespace klamm::detail

@@ -16,11 +16,11 @@ using ReassignRequest = protocol::AlterPartitionReassignmentsRequest;
 using ListRequest = protocol::ListPartitionReassignmentsRequest;
 
 /// Kafka's client refuses these partitions without asking a broker.
-Error checkPartition(const TopicPartition& partition) {
-  if (partition.topic.empty()) return {ErrorCode::InvalidTopicException, "the topic name is empty"};
+Status checkPartition(const TopicPartition& partition) {
+  if (partition.topic.empty()) return fail(ErrorCode::InvalidTopicException, "the topic name is empty");
   if (partition.partition < 0)
-    return {ErrorCode::InvalidTopicException,
-            "partition index " + std::to_string(partition.partition) + " is negative"};
+    return fail(ErrorCode::InvalidTopicException,
+                "partition index " + std::to_string(partition.partition) + " is negative");
   return {};
 }
 
@@ -87,8 +87,8 @@ void alterPartitionReassignments(Router& router,
   request.allowReplicationFactorChange = options.allowReplicationFactorChange;
   TopicPartitions requested;
   for (auto& [partition, target] : reassignments) {
-    if (Error error = checkPartition(partition)) {
-      collector->fail(partition, std::move(error));
+    if (const Status valid = checkPartition(partition); !valid) {
+      collector->fail(partition, valid.error());
       continue;
     }
     collector->expect(partition);
@@ -115,8 +115,8 @@ void listPartitionReassignments(Router& router, std::optional<TopicPartitions> p
   if (partitions) {
     auto& topics = request.topics.emplace();
     for (const TopicPartition& partition : distinct(*partitions)) {
-      if (Error error = checkPartition(partition)) {
-        done({std::move(error), {}});
+      if (const Status valid = checkPartition(partition); !valid) {
+        done({valid.error(), {}});
         return;
       }
       entryFor(topics, &ListRequest::ListPartitionReassignmentsTopics::name, partition.topic)

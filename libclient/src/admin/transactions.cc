@@ -234,7 +234,7 @@ void fenceProducers(Router& router, std::vector<std::string> ids, const AdminOpt
   // write.
   const auto requestTimeout = std::chrono::duration_cast<Millis>(router.client().settings().requestTimeout);
   const auto timeoutMs = static_cast<std::int32_t>(
-      std::max(std::min(options.timeout.value_or(requestTimeout), requestTimeout), Millis(1)).count());
+      std::max(std::min<Millis>(options.timeout.value_or(requestTimeout), requestTimeout), Millis(1)).count());
   for (const std::string& id : ids) {
     auto spec =
         specOf<InitProducerIdRequest>(router, "fencing producers", Route::transactionCoordinatorOf(id), options);

@@ -1,16 +1,15 @@
 #include "avro/binary.h"
 
-#include <fmt/format.h>
-
 #include <cmath>
 
+#include "base/format.h"
 #include "base/utf8.h"
 
 namespace klamm::avro {
 
-tl::unexpected<Error> Traversal::failure(const Node& root, ErrorCode code) const {
+std::unexpected<Error> Traversal::failure(const Node& root, ErrorCode code) const {
   return fail(code,
-              fmt::format("{}{}: {}", root.names ? shortName(root.label()) : "value", problem_.path, problem_.cause));
+              formatted("{}{}: {}", root.names ? shortName(root.label()) : "value", problem_.path, problem_.cause));
 }
 
 bool Traversal::expected(const Node& node, std::string_view found) {
@@ -26,8 +25,8 @@ bool Traversal::missing(const Field& field) {
   return inField(field.name);
 }
 
-bool Traversal::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
-bool Traversal::inItem(std::size_t index) { return inPart(fmt::format("[{}]", index)); }
+bool Traversal::inField(std::string_view name) { return inPart(formatted(".{}", name)); }
+bool Traversal::inItem(std::size_t index) { return inPart(formatted("[{}]", index)); }
 bool Traversal::inEntry() { return inPart("[*]"); }
 
 bool Traversal::inPart(const std::string& part) {

@@ -8,8 +8,6 @@
 //     bytes, string   [long size][bytes]          array, map   blocks, then 00
 //     block           [long count][items], or [long -count][long size][items]; a map's item is [string][value]
 
-#include <fmt/format.h>
-
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -21,6 +19,7 @@
 #include "avro/schema.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/result.h"
 
 namespace klamm::avro {
@@ -72,7 +71,7 @@ T load(const void* from) {
 class Traversal {
  public:
   /// Returns the failure as "Order.lines[2].cents: cause".
-  [[nodiscard]] tl::unexpected<Error> failure(const Node& root, ErrorCode code = ErrorCode::SerializationFailed) const;
+  [[nodiscard]] std::unexpected<Error> failure(const Node& root, ErrorCode code = ErrorCode::SerializationFailed) const;
 
  protected:
   /// Threading: value type.
@@ -82,8 +81,8 @@ class Traversal {
   };
 
   template <class... Arguments>
-  [[gnu::cold, gnu::noinline]] bool refuse(fmt::format_string<const Arguments&...> format, Arguments... arguments) {
-    problem_ = {"", fmt::format(format, std::as_const(arguments)...)};
+  [[gnu::cold, gnu::noinline]] bool refuse(std::format_string<const Arguments&...> format, Arguments... arguments) {
+    problem_ = {"", formatted(format, std::as_const(arguments)...)};
     return false;
   }
   [[gnu::cold, gnu::noinline]] bool expected(const Node& node, std::string_view found);

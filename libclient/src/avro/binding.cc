@@ -1,12 +1,11 @@
 #include "avro/binding.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string>
 #include <tuple>
 
 #include "avro/binary.h"
+#include "base/format.h"
 
 namespace klamm::avro {
 namespace {
@@ -27,11 +26,11 @@ std::string describeShape(const Shape& shape) {
                                                 "a map",
                                                 "any alternative of the C++ type",
                                                 "AvroValue"};
-  if (shape.kind == Shape::Kind::Fixed) return fmt::format("a std::array of {} bytes", shape.size);
+  if (shape.kind == Shape::Kind::Fixed) return formatted("a std::array of {} bytes", shape.size);
   if (shape.kind != Shape::Kind::Integer)
-    return fmt::format("{}{}", kNames[static_cast<std::size_t>(shape.kind)], shape.name);
-  if (!shape.name.empty()) return fmt::format("the std::chrono type for {}", shape.name);
-  return fmt::format("std::{}int{}_t", shape.isSigned ? "" : "u", shape.size * 8);
+    return formatted("{}{}", kNames[static_cast<std::size_t>(shape.kind)], shape.name);
+  if (!shape.name.empty()) return formatted("the std::chrono type for {}", shape.name);
+  return formatted("std::{}int{}_t", shape.isSigned ? "" : "u", shape.size * 8);
 }
 
 bool hasSameName(const Node& node, const Shape& shape) {

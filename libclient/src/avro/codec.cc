@@ -10,15 +10,6 @@
 #include "base/read_text.h"
 
 namespace klamm {
-namespace {
-
-template <class T>
-T valueOrThrow(Result<T> result) {
-  if (!result) throwError(std::move(result).error());
-  return *std::move(result);
-}
-
-}  // namespace
 
 AvroSchema AvroSchema::parse(std::string_view text, const std::vector<std::string_view>& imports,
                              AvroValidation validation) {

@@ -1,12 +1,11 @@
 #include "avro/decimal.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -85,9 +84,9 @@ Result<std::string> unscaledText(std::string_view number, int precision, int sca
   precision = std::min(precision, kMaxDecimalDigits);
   if (zeros < 0 || std::ssize(digits) + zeros > precision)
     return fail(ErrorCode::IllegalArgument,
-                fmt::format("the number does not fit a decimal with precision {} and scale {}", precision, scale));
+                formatted("the number does not fit a decimal with precision {} and scale {}", precision, scale));
   digits.append(static_cast<std::size_t>(zeros), '0');
-  return fmt::format("{}{}", number[0] == '-' ? "-" : "", digits);
+  return formatted("{}{}", number[0] == '-' ? "-" : "", digits);
 }
 
 Result<Bytes> decimalBytes(std::string_view integer, std::size_t size) {
@@ -104,7 +103,7 @@ Result<Bytes> decimalBytes(std::string_view integer, std::size_t size) {
   const auto paddingFor = [](std::byte byte) { return byte >= std::byte{0x80} ? std::byte{0xFF} : std::byte{0}; };
   while (bytes.size() > 1 && bytes.back() == paddingFor(bytes[bytes.size() - 2])) bytes.pop_back();
   if (size > 0 && bytes.size() > size)
-    return fail(ErrorCode::IllegalArgument, fmt::format("the decimal does not fit {} bytes", size));
+    return fail(ErrorCode::IllegalArgument, formatted("the decimal does not fit {} bytes", size));
   if (size > 0) bytes.resize(size, paddingFor(bytes.back()));
   return Bytes(bytes.rbegin(), bytes.rend());
 }
@@ -119,7 +118,7 @@ std::optional<std::string> decimalText(const Node& decimal, std::string_view byt
   if (isNegative) negateBigEndian(magnitude);
   const std::string digits = digitsOf(std::move(magnitude));
   if (std::ssize(digits) > std::min(decimal.precision, kMaxDecimalDigits)) return std::nullopt;
-  std::string text = fmt::format("{}{:0>{}}", isNegative ? "-" : "", digits, decimal.scale + 1);
+  std::string text = formatted("{}{:0>{}}", isNegative ? "-" : "", digits, decimal.scale + 1);
   if (decimal.scale > 0) text.insert(text.end() - decimal.scale, '.');
   return text;
 }

@@ -1,7 +1,5 @@
 // Writes a bound C++ type or an AvroValue as binary data.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
@@ -13,6 +11,7 @@
 
 #include "avro/binary.h"
 #include "avro/codec.h"
+#include "base/format.h"
 
 namespace klamm::avro {
 namespace {
@@ -307,8 +306,8 @@ class Encoder : public BinaryOutput {
   }
 
   [[gnu::cold, gnu::noinline]] bool mismatch(const Node& node, const AvroValue& value) {
-    return expected(
-        node, fmt::format("{}{}{}", keyword(value.type()), value.typeName().empty() ? "" : " ", value.typeName()));
+    return expected(node,
+                    formatted("{}{}{}", keyword(value.type()), value.typeName().empty() ? "" : " ", value.typeName()));
   }
 
   [[gnu::noinline]] bool branch(const Node& node, const AvroValue& value) {

@@ -1,10 +1,9 @@
 #include "avro/plan.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "avro/logical.h"
+#include "base/format.h"
 
 namespace klamm::avro {
 namespace {
@@ -49,18 +48,18 @@ void resolveLogicalTypes(ResolutionStep& step) {
 }
 
 std::string renamed(const ResolutionStep& step) {
-  return fmt::format("the writer's {} is named {} in the reader's schema, which has no alias for it",
-                     step.writer->describe(), step.reader->label());
+  return formatted("the writer's {} is named {} in the reader's schema, which has no alias for it",
+                   step.writer->describe(), step.reader->label());
 }
 
 std::string pathOf(const ResolutionStep* step) {
   std::string path;
   for (; step->parent != nullptr; step = step->parent) {
     if (path.size() > 300) return ".." + path;
-    if (!step->field.empty()) path = fmt::format(".{}{}", step->field, path);
-    if (step->field.empty() && step->parent->isDirect) path = fmt::format("[]{}", path);
+    if (!step->field.empty()) path = formatted(".{}{}", step->field, path);
+    if (step->field.empty() && step->parent->isDirect) path = formatted("[]{}", path);
   }
-  return fmt::format("{}{}", step->reader->names ? shortName(step->reader->label()) : "value", path);
+  return formatted("{}{}", step->reader->names ? shortName(step->reader->label()) : "value", path);
 }
 
 }  // namespace
@@ -74,8 +73,8 @@ std::string ResolutionStep::cause() const {
   if (writer == nullptr) return "the two schemas are too complex to compare";
   if (from == to && closeness(*writer, *reader) == 0) return renamed(*this);
   if (changesMeaning && writer->names)
-    return fmt::format("the writer's logical type {} cannot be read as {}", writer->logicalType, reader->logicalType);
-  return fmt::format("the writer's {} cannot be read as {}", writer->describe(), reader->describe());
+    return formatted("the writer's logical type {} cannot be read as {}", writer->logicalType, reader->logicalType);
+  return formatted("the writer's {} cannot be read as {}", writer->describe(), reader->describe());
 }
 
 ResolutionPlan::ResolutionPlan(AvroSchema writer, AvroSchema reader, Resolution resolution)
@@ -174,7 +173,7 @@ void ResolutionPlan::resolveFields(ResolutionStep& step) {
 Status ResolutionPlan::checkLogicalTypes() const {
   for (const ResolutionStep& step : steps_) {
     if (step.changesMeaning)
-      return fail(ErrorCode::SerializationFailed, fmt::format("{}: {}", pathOf(&step), step.cause()));
+      return fail(ErrorCode::SerializationFailed, formatted("{}: {}", pathOf(&step), step.cause()));
   }
   return {};
 }
@@ -185,7 +184,7 @@ std::vector<std::string> ResolutionPlan::incompatibilities() const {
     if (messages.size() == kMaxMessages) break;
     const auto add = [&](const std::string& cause, std::string_view field = {}) {
       if (messages.size() < kMaxMessages)
-        messages.push_back(fmt::format("{}{}{}: {}", pathOf(&step), field.empty() ? "" : ".", field, cause));
+        messages.push_back(formatted("{}{}{}: {}", pathOf(&step), field.empty() ? "" : ".", field, cause));
     };
     if (step.fails && !step.changesMeaning) add(step.cause());
     if (step.isDirect && closeness(*step.writer, *step.reader) == 0) add(renamed(step));
@@ -195,8 +194,8 @@ std::vector<std::string> ResolutionPlan::incompatibilities() const {
             step.reader->fields[link.index].name);
     for (std::size_t i = 0; step.isDirect && step.from == AvroType::Enum && i < step.links.size(); ++i)
       if (step.links[i].index == kNone)
-        add(fmt::format("the reader's {} lacks the writer's symbol {} and has no default", step.reader->describe(),
-                        step.writer->names->keys[i]));
+        add(formatted("the reader's {} lacks the writer's symbol {} and has no default", step.reader->describe(),
+                      step.writer->names->keys[i]));
   }
   return messages;
 }

@@ -3,8 +3,6 @@
 
 #include "avro/schema.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -12,6 +10,7 @@
 #include "avro/avro.h"
 #include "avro/from_json.h"
 #include "avro/logical.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 
@@ -41,7 +40,7 @@ bool isIdentifier(std::string_view name) {
 
 std::string qualified(std::string_view name, std::string_view space) {
   if (name.rfind('.') == 0) return std::string(name.substr(1));
-  return space.empty() || name.find('.') != kNone ? std::string(name) : fmt::format("{}.{}", space, name);
+  return space.empty() || name.find('.') != kNone ? std::string(name) : formatted("{}.{}", space, name);
 }
 
 /// Returns false if the printed schema would nest too deeply. The printer defines each type at its first use, so a flat
@@ -111,7 +110,7 @@ class SchemaParser {
       return invalid("unknown type " + excerpt(use.name) + "; define it, or reference its schema");
     }
     if (std::set<const Node*> seen; !isPrintable(*state_.root, 0, seen))
-      return invalid(fmt::format("the types are nested more than {} levels deep", kMaxJsonDepth));
+      return invalid(formatted("the types are nested more than {} levels deep", kMaxJsonDepth));
     for (std::size_t i = first; i < state_.nodes.size(); ++i) {
       state_.nodes[i].isImported = isImport;
       for (Field& field : state_.nodes[i].fields) KLAMM_TRY(prepareDefault(state_.nodes[i], field));
@@ -128,20 +127,20 @@ class SchemaParser {
     std::string path;
   };
 
-  tl::unexpected<Error> invalid(const std::string& cause) const {
+  std::unexpected<Error> invalid(const std::string& cause) const {
     return fail(ErrorCode::IllegalArgument, path_.empty() ? cause : path_ + ": " + cause);
   }
 
   Result<const JsonTree*> attribute(const JsonTree& json, std::string_view name, Json expected = Json::Null) const {
     const JsonTree* value = json.find(name);
-    if (value == nullptr) return invalid(fmt::format("the attribute \"{}\" is missing", name));
+    if (value == nullptr) return invalid(formatted("the attribute \"{}\" is missing", name));
     if (expected == Json::Null || value->type == expected) return value;
-    return invalid(fmt::format("\"{}\" must be {}", name, expected == Json::Array ? "an array" : "a string"));
+    return invalid(formatted("\"{}\" must be {}", name, expected == Json::Array ? "an array" : "a string"));
   }
 
   Status checkName(std::string_view name) const {
     if (name.size() > kMaxNameLength)
-      return invalid(fmt::format("the name {} exceeds {} bytes", excerpt(name), kMaxNameLength));
+      return invalid(formatted("the name {} exceeds {} bytes", excerpt(name), kMaxNameLength));
     if (isStrict_ ? isIdentifier(name) : !name.empty()) return {};
     return invalid(excerpt(name) + " is not a valid name; use letters, digits and underscores, and no leading digit");
   }
@@ -179,7 +178,7 @@ class SchemaParser {
     if (found == state_.named.end()) found = state_.named.find(name);
     if (found != state_.named.end()) return &state_.nodes[found->second];
     if (typeOfKeyword(name) != AvroType::Union)
-      return invalid(fmt::format(R"(the type "{0}" needs its own object: {{"type": "{0}", ...}})", name));
+      return invalid(formatted(R"(the type "{0}" needs its own object: {{"type": "{0}", ...}})", name));
     const std::size_t position = declare(qualified(name, space));
     const Node& node = state_.nodes[position];
     if (undefined_.contains(node.label())) return &node;
@@ -201,7 +200,7 @@ class SchemaParser {
 
   Status index(Node& node, std::string_view name, std::string_view noun) const {
     if (node.positions.emplace(name, node.positions.size()).second) return {};
-    return invalid(fmt::format("the {} {} appears twice", noun, excerpt(name)));
+    return invalid(formatted("the {} {} appears twice", noun, excerpt(name)));
   }
 
   Status addKey(Node& node, const std::string& name, std::string_view noun) const {
@@ -270,11 +269,11 @@ class SchemaParser {
     return &first;
   }
 
-  tl::unexpected<Error> definedTwice(const Node& first) const {
+  std::unexpected<Error> definedTwice(const Node& first) const {
     const Import* earlier = definedIn_.at(&first);
     const std::string places =
-        earlier == document_ ? "" : fmt::format(", in {} and differently in {}", earlier->origin, document_->origin);
-    return invalid(fmt::format("the type {} is defined twice{}; use one definition", excerpt(first.label()), places));
+        earlier == document_ ? "" : formatted(", in {} and differently in {}", earlier->origin, document_->origin);
+    return invalid(formatted("the type {} is defined twice{}; use one definition", excerpt(first.label()), places));
   }
 
   /// Returns true if a second definition of a name is an acceptable copy of the first. Generated schemas each contain a
@@ -394,9 +393,9 @@ std::size_t Node::findOrAlias(std::string_view name) const {
 }
 
 std::string Node::describe() const {
-  if (type == AvroType::Fixed) return fmt::format("fixed {} of {} bytes", label(), size);
-  if (names) return fmt::format("{} {}", keyword(type), label());
-  if (!logicalType.empty()) return fmt::format("{} with the logical type {}", label(), excerpt(logicalType));
+  if (type == AvroType::Fixed) return formatted("fixed {} of {} bytes", label(), size);
+  if (names) return formatted("{} {}", keyword(type), label());
+  if (!logicalType.empty()) return formatted("{} with the logical type {}", label(), excerpt(logicalType));
   if (type != AvroType::Union) return std::string(label());
   std::string text = "[";
   for (const Node* branch : children) {

@@ -79,7 +79,7 @@ class JsonDecoder : public BinaryInput {
     switch (isReadable_ ? logicalTypeOf(node).kind : Kind::None) {
       case Kind::Decimal: {
         const auto number = decimalText(node, bytes);
-        return number ? fits(number->size()) && put('"' + *number + '"') : raw(bytes);
+        return number ? fits(number->size()) && put(jsonString(*number)) : raw(bytes);
       }
       case Kind::Uuid:
         if (!isString) return text(uuidText(asBytes(bytes)));
@@ -184,7 +184,7 @@ class JsonDecoder : public BinaryInput {
   /// Turns the open object at `start` into ["$raw", key, value, ...].
   bool closeAsList(std::size_t start, const std::vector<std::size_t>& colons) {
     for (const std::size_t colon : colons) out_[colon] = ',';
-    out_.replace(start, 1, fmt::format("[\"{}\",", kRawTag));
+    out_.replace(start, 1, '[' + jsonString(kRawTag) + ',');
     return put("]");
   }
 

@@ -1,6 +1,5 @@
 // A map owns its names. The other types share theirs, and never change them.
 
-#include <fmt/format.h>
 #include <klamm/serdes/avro_value.h>
 
 #include <algorithm>
@@ -8,14 +7,15 @@
 #include <ostream>
 
 #include "avro/schema.h"
+#include "base/format.h"
 
 namespace klamm {
 namespace {
 
 void requireType(const AvroValue& value, AvroType first, AvroType second) {
   if (value.type() == first || value.type() == second) return;
-  throwError({ErrorCode::IllegalArgument, fmt::format("the Avro value has the type {}, not {}",
-                                                      avro::keyword(value.type()), avro::keyword(first))});
+  throwError({ErrorCode::IllegalArgument,
+              formatted("the Avro value has the type {}, not {}", avro::keyword(value.type()), avro::keyword(first))});
 }
 
 AvroValue withNames(AvroValue value, AvroType type, std::string typeName, AvroValue::Entries entries = {}) {
@@ -178,7 +178,7 @@ const AvroValue& AvroValue::operator[](std::string_view key) const {
 const AvroValue& AvroValue::operator[](std::size_t index) const {
   if (index < size()) return items_[index];
   throwError({ErrorCode::IllegalArgument,
-              fmt::format("the Avro {} has no item {}; its size is {}", avro::keyword(type_), index, size())});
+              formatted("the Avro {} has no item {}; its size is {}", avro::keyword(type_), index, size())});
 }
 
 AvroValue& AvroValue::operator[](std::string_view key) { return const_cast<AvroValue&>(std::as_const(*this)[key]); }

@@ -15,11 +15,7 @@ namespace klamm {
 
 /// Allocates `size` bytes without initializing them.
 [[nodiscard]] inline std::shared_ptr<std::byte[]> allocateShared(std::size_t size) {
-#if __cpp_lib_shared_ptr_arrays >= 201707L && defined(__cpp_lib_smart_ptr_for_overwrite)
   return std::make_shared_for_overwrite<std::byte[]>(size);
-#else  // GCC 11 needs a second allocation for the reference count
-  return std::shared_ptr<std::byte[]>(new std::byte[size]);
-#endif
 }
 
 /// An immutable byte range that shares ownership of its memory. Copying or slicing only updates a reference count.

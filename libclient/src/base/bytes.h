@@ -13,27 +13,15 @@
 namespace klamm {
 
 template <std::integral T>
-[[nodiscard]] constexpr T byteSwapped(T value) noexcept {
-  if constexpr (sizeof(T) == 1)
-    return value;
-  else if constexpr (sizeof(T) == 2)
-    return static_cast<T>(__builtin_bswap16(static_cast<std::uint16_t>(value)));
-  else if constexpr (sizeof(T) == 4)
-    return static_cast<T>(__builtin_bswap32(static_cast<std::uint32_t>(value)));
-  else
-    return static_cast<T>(__builtin_bswap64(static_cast<std::uint64_t>(value)));
-}
-
-template <std::integral T>
 [[nodiscard]] T loadBigEndian(const std::byte* from) noexcept {
   T value;
   std::memcpy(&value, from, sizeof(T));
-  return std::endian::native == std::endian::little ? byteSwapped(value) : value;
+  return std::endian::native == std::endian::little ? std::byteswap(value) : value;
 }
 
 template <std::integral T>
 void storeBigEndian(std::byte* to, T value) noexcept {
-  if constexpr (std::endian::native == std::endian::little) value = byteSwapped(value);
+  if constexpr (std::endian::native == std::endian::little) value = std::byteswap(value);
   std::memcpy(to, &value, sizeof(T));
 }
 

@@ -1,7 +1,5 @@
 #include "base/config_providers.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -10,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/properties.h"
 #include "base/read_text.h"
@@ -59,11 +58,11 @@ class ConfigProvider {
 
   static Result<ConfigProvider> make(const ConfigEntries& entries, const std::string& name) {
     const auto setting = [&](std::string_view suffix) {
-      const auto found = entries.find(fmt::format("config.providers.{}.{}", name, suffix));
+      const auto found = entries.find(formatted("config.providers.{}.{}", name, suffix));
       return found == entries.end() ? std::string() : std::string(trimmed(found->second));
     };
     const auto refuse = [&](const std::string& reason) {
-      return fail(ErrorCode::InvalidConfig, fmt::format("config.providers.{}.{}", name, reason));
+      return fail(ErrorCode::InvalidConfig, formatted("config.providers.{}.{}", name, reason));
     };
     const std::string package = "org.apache.kafka.common.config.provider.";
     const std::string type = setting("class");
@@ -81,9 +80,9 @@ class ConfigProvider {
     }
     if (type != package + "FileConfigProvider" && type != package + "DirectoryConfigProvider") {
       return refuse(
-          fmt::format("class={} is not built in; use {}EnvVarConfigProvider, FileConfigProvider or "
-                      "DirectoryConfigProvider",
-                      type, package));
+          formatted("class={} is not built in; use {}EnvVarConfigProvider, FileConfigProvider or "
+                    "DirectoryConfigProvider",
+                    type, package));
     }
     provider.kind_ = type == package + "FileConfigProvider" ? Kind::File : Kind::Directory;
     const std::string allowed = setting("param.allowed.paths");
@@ -92,7 +91,7 @@ class ConfigProvider {
       std::error_code error;
       provider.allowedPaths_.push_back(std::filesystem::canonical(path, error));
       if (error || !path.starts_with('/'))
-        return refuse(fmt::format("param.allowed.paths: {} must be absolute, and must exist", path));
+        return refuse(formatted("param.allowed.paths: {} must be absolute, and must exist", path));
     }
     return provider;
   }
@@ -161,13 +160,13 @@ bool expandValue(const ConfigProviders& providers, const std::string& key, std::
     if (provider == providers.end()) continue;
     const auto found = provider->second.valueOf(std::string(at->path), std::string(at->key));
     if (!found) {
-      problems.add(fmt::format("{}: {}", key, found.error().context()));
+      problems.add(formatted("{}: {}", key, found.error().context()));
     } else if (const ConfigProvider::Value& text = *found) {
       expanded.append(value, copied, at->begin - copied).append(*text);
       copied = at->end;
     } else {
-      warnings.push_back(fmt::format("{}: {} stays as it is: the provider has no such value, or may not read it", key,
-                                     value.substr(at->begin, at->end - at->begin)));
+      warnings.push_back(formatted("{}: {} stays as it is: the provider has no such value, or may not read it", key,
+                                   value.substr(at->begin, at->end - at->begin)));
     }
   }
   value = expanded + value.substr(copied);

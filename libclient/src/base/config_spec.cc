@@ -1,13 +1,11 @@
 #include "base/config_spec.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <cmath>
 #include <vector>
 
 #include "base/float_text.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm {
@@ -72,16 +70,17 @@ Violation checkList(const ConfigRange& range, std::string_view value) {
 
 std::string allowedNumbers(std::string_view noun, const ConfigRange& range) {
   if (range.min == -ConfigRange::kUnlimited) return std::string(noun);
-  if (range.max == ConfigRange::kUnlimited) return fmt::format("{}, {} or more", noun, range.min);
-  return fmt::format("{} from {} to {}{}", noun, range.min, range.max, range.orMinusOne ? ", or -1" : "");
+  if (range.max == ConfigRange::kUnlimited) return formatted("{}, {} or more", noun, shortestText(range.min));
+  return formatted("{} from {} to {}{}", noun, shortestText(range.min), shortestText(range.max),
+                   range.orMinusOne ? ", or -1" : "");
 }
 
 std::string allowedLists(const ConfigRange& range) {
   if (range.entries == Entries::Addresses) return "a comma-separated list of addresses";
   if (range.entries == Entries::Replicas) return "a comma-separated list of PARTITION:BROKER pairs, or *";
   const std::string_view list = range.nonEmpty ? "a non-empty, comma-separated list" : "a comma-separated list";
-  if (range.choices.empty()) return fmt::format("{} with no empty entries", list);
-  return fmt::format("{} of entries from: {}", list, range.choices);
+  if (range.choices.empty()) return formatted("{} with no empty entries", list);
+  return formatted("{} of entries from: {}", list, range.choices);
 }
 
 /// Returns 0 for types other than integers.
@@ -141,16 +140,16 @@ Status validateValue(const ConfigSpec& spec, std::string_view value, ErrorCode c
   const int bits = integerBits(spec.type);
   const bool overflows = found->kind == Kind::WrongType && bits > 0 && isIntegerOfAnySize(value);
   return fail(code,
-              fmt::format("{}={} is invalid: the value must {}", spec.name,
-                          spec.type == ConfigType::Password ? "[hidden]" : value,
-                          overflows ? fmt::format("fit in a signed {}-bit integer", bits) : "be " + allowedText(spec)));
+              formatted("{}={} is invalid: the value must {}", spec.name,
+                        spec.type == ConfigType::Password ? "[hidden]" : value,
+                        overflows ? formatted("fit in a signed {}-bit integer", bits) : "be " + allowedText(spec)));
 }
 
 std::string plainValue(const ConfigSpec& spec, std::string_view value) {
   value = trimmed(value);
   if (spec.type == ConfigType::Boolean) return lowerCase(value);
   if (spec.type == ConfigType::List && spec.range.entries == Entries::Distinct)
-    return fmt::format("{}", fmt::join(splitDistinct(value), ","));
+    return joinedWith(splitDistinct(value), ",");
   if (spec.type == ConfigType::List) return withTrimmedEntries(value);
   const auto integer = integerBits(spec.type) > 0 ? parseDecimal<std::int64_t>(value) : std::nullopt;
   const auto real = spec.type == ConfigType::Double ? parseDecimal<double>(value) : std::nullopt;
@@ -163,7 +162,7 @@ std::string allowedText(const ConfigSpec& spec) {
   if (spec.type == ConfigType::Double) return allowedNumbers("a number", spec.range);
   if (spec.type == ConfigType::Boolean) return "true or false";
   if (spec.type == ConfigType::List) return allowedLists(spec.range);
-  if (!spec.range.choices.empty()) return fmt::format("one of: {}", spec.range.choices);
+  if (!spec.range.choices.empty()) return formatted("one of: {}", spec.range.choices);
   return spec.range.nonEmpty ? "a non-empty string" : "any string";
 }
 

@@ -9,6 +9,8 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#elif defined(__aarch64__)
+#include <arm_acle.h>
 #endif
 
 namespace klamm {
@@ -32,7 +34,7 @@ constexpr auto kTables = [] {
 
 std::uint64_t loadLittleEndian(const std::byte* from) noexcept {
   const auto value = loadBigEndian<std::uint64_t>(from);
-  return byteSwapped(value);
+  return std::byteswap(value);
 }
 
 #if defined(__x86_64__)
@@ -222,23 +224,12 @@ KLAMM_HALF_WIDE std::uint32_t byFoldingAndInstruction(BytesView bytes, std::uint
 
 #elif defined(__aarch64__)
 
-// Before Clang 16, <arm_acle.h> offers these instructions only if the whole program may use them.
-#if defined(__clang__)
-#define KLAMM_CRC_TARGET "crc"
-#define KLAMM_CRC_WORD __builtin_arm_crc32cd
-#define KLAMM_CRC_BYTE __builtin_arm_crc32cb
-#else
-#define KLAMM_CRC_TARGET "+crc"
-#define KLAMM_CRC_WORD __builtin_aarch64_crc32cx
-#define KLAMM_CRC_BYTE __builtin_aarch64_crc32cb
-#endif
-
-__attribute__((target(KLAMM_CRC_TARGET))) std::uint32_t byInstruction(BytesView bytes, std::uint32_t crc) noexcept {
+__attribute__((target("+crc"))) std::uint32_t byInstruction(BytesView bytes, std::uint32_t crc) noexcept {
   const std::byte* at = bytes.data();
   std::size_t left = bytes.size();
   crc = ~crc;
-  for (; left >= 8; left -= 8, at += 8) crc = KLAMM_CRC_WORD(crc, loadLittleEndian(at));
-  for (; left > 0; --left, ++at) crc = KLAMM_CRC_BYTE(crc, static_cast<std::uint8_t>(*at));
+  for (; left >= 8; left -= 8, at += 8) crc = __crc32cd(crc, loadLittleEndian(at));
+  for (; left > 0; --left, ++at) crc = __crc32cb(crc, static_cast<std::uint8_t>(*at));
   return ~crc;
 }
 

@@ -1,10 +1,10 @@
 #include "base/encoding.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+
+#include "base/format.h"
 
 namespace klamm {
 namespace {
@@ -75,7 +75,7 @@ std::optional<std::string> fromBase64Url(std::string_view text) {
 
 std::string toHex(BytesView bytes) {
   std::string text;
-  for (const std::byte byte : bytes) fmt::format_to(std::back_inserter(text), "{:02x}", static_cast<unsigned>(byte));
+  for (const std::byte byte : bytes) appendFormatted(text, "{:02x}", static_cast<unsigned>(byte));
   return text;
 }
 
@@ -91,7 +91,7 @@ std::string percentEncoded(std::string_view text, bool (*keeps)(unsigned char)) 
   std::string result;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
-    result += keeps(byte) ? std::string(1, c) : fmt::format("%{:02X}", byte);
+    result += keeps(byte) ? std::string(1, c) : formatted("%{:02X}", byte);
   }
   return result;
 }
@@ -136,11 +136,11 @@ std::optional<std::array<std::byte, 16>> uuidBytes(std::string_view text) {
 
 std::optional<std::string> addressText(std::string_view bytes) {
   const auto octet = [bytes](std::size_t i) -> unsigned { return static_cast<unsigned char>(bytes[i]); };
-  if (bytes.size() == 4) return fmt::format("{}.{}.{}.{}", octet(0), octet(1), octet(2), octet(3));
+  if (bytes.size() == 4) return formatted("{}.{}.{}.{}", octet(0), octet(1), octet(2), octet(3));
   if (bytes.size() != 16) return std::nullopt;
   std::string text;
   for (std::size_t i = 0; i < bytes.size(); i += 2)
-    text += fmt::format("{}{:x}", i == 0 ? "" : ":", octet(i) << 8 | octet(i + 1));
+    text += formatted("{}{:x}", i == 0 ? "" : ":", octet(i) << 8 | octet(i + 1));
   return text;
 }
 

@@ -1,8 +1,8 @@
-#include <fmt/format.h>
 #include <klamm/error.h>
 #include <klamm/exceptions.h>
 
 #include "base/error_text.h"
+#include "base/format.h"
 #include "base/never_destroyed.h"
 
 namespace klamm {
@@ -46,9 +46,9 @@ std::string withControlsEscaped(std::string_view text) {
     const auto byte = static_cast<unsigned char>(text[at]);
     if (byte == 0xC2 && at + 1 < text.size() && (static_cast<unsigned char>(text[at + 1]) & 0xE0) == 0x80) {
       ++at;
-      escaped += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[at]));
+      escaped += formatted("\\u{:04x}", static_cast<unsigned char>(text[at]));
     } else if ((byte < 0x20 && byte != '\n' && byte != '\t') || byte == 0x7F) {
-      escaped += fmt::format("\\x{:02x}", byte);
+      escaped += formatted("\\x{:02x}", byte);
     } else {
       escaped += text[at];
     }
@@ -68,7 +68,7 @@ ErrorCode errorFromWire(std::int16_t number) noexcept {
 
 std::string Error::message() const {
   std::string text = withControlsEscaped(context_.empty() ? errorSentence(code_) : std::string_view(context_));
-  const std::string name = fmt::format(" ({})", errorName(code_));
+  const std::string name = formatted(" ({})", errorName(code_));
   if (const std::size_t cause = text.find(kCauseSeparator); cause != std::string::npos) return text.insert(cause, name);
   if (!text.ends_with(name)) text += name;  // the context may end in the message of a cause with the same code
   return text;

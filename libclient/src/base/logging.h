@@ -1,13 +1,14 @@
 #pragma once
 // Logging. Each client or broker passes its own sink to its components.
 
-#include <fmt/format.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/logging.h>
 
 #include <memory>
 #include <string>
 #include <string_view>
+
+#include "base/format.h"
 
 namespace klamm {
 
@@ -22,29 +23,29 @@ class Log {
   [[nodiscard]] bool enabled(LogLevel level) const noexcept { return sink_ && *sink_ && level >= threshold_; }
 
   template <class... Args>
-  void debug(fmt::format_string<Args...> format, Args&&... args) const {
+  void debug(std::format_string<Args...> format, Args&&... args) const {
     line(LogLevel::Debug, format, std::forward<Args>(args)...);
   }
   template <class... Args>
-  void info(fmt::format_string<Args...> format, Args&&... args) const {
+  void info(std::format_string<Args...> format, Args&&... args) const {
     line(LogLevel::Info, format, std::forward<Args>(args)...);
   }
   template <class... Args>
-  void warn(fmt::format_string<Args...> format, Args&&... args) const {
+  void warn(std::format_string<Args...> format, Args&&... args) const {
     line(LogLevel::Warn, format, std::forward<Args>(args)...);
   }
   template <class... Args>
-  void error(fmt::format_string<Args...> format, Args&&... args) const {
+  void error(std::format_string<Args...> format, Args&&... args) const {
     line(LogLevel::Error, format, std::forward<Args>(args)...);
   }
 
  private:
   template <class... Args>
-  void line(LogLevel level, fmt::format_string<Args...> format, Args&&... args) const noexcept {
+  void line(LogLevel level, std::format_string<Args...> format, Args&&... args) const noexcept {
     if (!enabled(level)) return;
     const detail::CancellationGuard noCancel;
     try {
-      (*sink_)(level, fmt::format(format, std::forward<Args>(args)...));
+      (*sink_)(level, formatted(format, std::forward<Args>(args)...));
     } catch (...) {
     }
   }

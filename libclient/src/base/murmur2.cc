@@ -13,7 +13,7 @@ std::int32_t murmur2(BytesView bytes) noexcept {
   std::size_t left = bytes.size();
   std::uint32_t hash = seed ^ static_cast<std::uint32_t>(left);
   for (; left >= 4; left -= 4, at += 4) {
-    std::uint32_t word = byteSwapped(loadBigEndian<std::uint32_t>(at));
+    std::uint32_t word = std::byteswap(loadBigEndian<std::uint32_t>(at));
     word *= multiplier;
     word ^= word >> shift;
     word *= multiplier;

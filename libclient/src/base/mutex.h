@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cancellation.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 
@@ -90,11 +91,15 @@ class CondVar {
   }
 
  private:
-  /// Returns false on timeout.
+  /// Returns false if the deadline had passed before the call.
   bool waitOnce(Mutex& mutex, TimePoint deadline) KLAMM_REQUIRES(mutex) {
-    if (TimePoint::clock::now() >= deadline) return false;  // the kernel would still sleep for its timer slack
+    const TimePoint now = TimePoint::clock::now();
+    if (now >= deadline) return false;  // the kernel would still sleep for its timer slack
     const detail::CancellationGuard noCancel;
-    return condition_.wait_until(mutex, deadline) == std::cv_status::no_timeout;
+    // A libstdc++ that was built for glibc before 2.30 adds the wait to the system clock's time. A distant deadline
+    // would overflow there, and the thread would spin.
+    condition_.wait_until(mutex, std::min(deadline, now + std::chrono::hours(1)));
+    return true;
   }
   /// Returns false on timeout.
   [[gnu::noinline]] bool waitIn(Simulation& simulation, Mutex& mutex, TimePoint deadline) KLAMM_REQUIRES(mutex) {

@@ -24,10 +24,6 @@ class PendingCalls {
   /// The call is pending until its ticket is reset or destroyed.
   using Ticket = std::unique_ptr<PendingCalls, EndCall>;
 
-  /// After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  [[nodiscard]] static std::unique_ptr<PendingCalls> make() {
-    return std::unique_ptr<PendingCalls>(::new PendingCalls());
-  }
   /// Does nothing in a forked child, where destroying the condition variable could wait for a thread of the parent.
   static void operator delete(PendingCalls* calls, std::destroying_delete_t) {
     if (!calls->owningProcess_.isCurrent()) return;

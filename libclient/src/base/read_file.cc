@@ -1,7 +1,6 @@
 #include "base/read_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <klamm/detail/cancellation.h>
 #include <unistd.h>
 
@@ -9,13 +8,15 @@
 #include <memory>
 #include <system_error>
 
+#include "base/format.h"
+
 namespace klamm {
 
 // Not an ifstream: libc++ reports a failed read, such as that of a directory, as the end of the file.
 Result<std::string> readFile(const std::string& path, ErrorCode code, std::size_t maxMiB) {
   const detail::CancellationGuard noCancel;
   const auto refuse = [&](const std::string& reason) {
-    return fail(code, fmt::format("cannot read {}: {}", path, reason));
+    return fail(code, formatted("cannot read {}: {}", path, reason));
   };
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return refuse(std::generic_category().message(errno));
@@ -26,7 +27,7 @@ Result<std::string> readFile(const std::string& path, ErrorCode code, std::size_
     if (size < 0 && errno == EINTR) continue;
     if (size < 0) return refuse(std::generic_category().message(errno));
     if (text.size() + static_cast<std::size_t>(size) > maxMiB << 20U)
-      return refuse(fmt::format("it is larger than {} MiB", maxMiB));
+      return refuse(formatted("it is larger than {} MiB", maxMiB));
     text.append(part, static_cast<std::size_t>(size));
   }
   return text;

@@ -1,10 +1,9 @@
 #include "base/read_text.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/read_file.h"
 #include "base/utf8.h"
 
@@ -22,7 +21,7 @@ Result<std::string> checkedText(std::string bytes, std::string_view name, ErrorC
     const std::string_view line = rest.substr(0, rest.find('\n'));
     // UTF-16 without a mark is valid UTF-8, with a zero after each ASCII character.
     if (!isUtf8(line) || line.find('\0') != std::string_view::npos)
-      return fail(code, fmt::format("cannot read {}: line {} is not UTF-8 text; save the file as UTF-8", name, number));
+      return fail(code, formatted("cannot read {}: line {} is not UTF-8 text; save the file as UTF-8", name, number));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
   }
   return bytes;

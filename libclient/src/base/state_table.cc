@@ -1,6 +1,6 @@
 #include "base/state_table.h"
 
-#include <fmt/format.h>
+#include <format>
 
 #include "base/check.h"
 
@@ -9,7 +9,7 @@ namespace klamm {
 void reportIllegalTransition(std::string_view machine, std::string_view from, std::string_view to) noexcept {
   char text[200];
   const auto written =
-      fmt::format_to_n(text, sizeof(text), "illegal transition of {} from {} to {}", machine, from, to);
+      std::format_to_n(text, sizeof(text), "illegal transition of {} from {} to {}", machine, from, to);
   reportBug({text, written.out});
 }
 

@@ -1,12 +1,8 @@
 #include "base/text.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cmath>
 #include <set>
 #include <utility>
-
-#include "base/platform/system.h"
 
 namespace klamm {
 namespace {
@@ -62,19 +58,6 @@ std::vector<std::string> splitDistinct(std::string_view text) {
     if (seen.insert(entry).second) entries.push_back(entry);
   }
   return entries;
-}
-
-std::optional<double> parseDouble(std::string_view text) {
-  // strtod() would also accept leading blanks, a plus sign and hexadecimal numbers.
-  if (text.empty() || trimmed(text) != text || text.starts_with('+') || text.find_first_of("xX") != text.npos)
-    return std::nullopt;
-  const std::string terminated(text);
-  char* end = nullptr;
-  errno = 0;
-  const double value = platform::strtodInCLocale(terminated.c_str(), &end);
-  const bool isOutOfRange = errno == ERANGE && (value == 0 || std::isinf(value));  // a subnormal number sets it too
-  if (isOutOfRange || end != terminated.c_str() + terminated.size()) return std::nullopt;
-  return value;
 }
 
 std::string_view nearestWord(std::string_view word, std::span<const std::string_view> candidates,

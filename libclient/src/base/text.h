@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <type_traits>
 #include <vector>
 
 namespace klamm {
@@ -22,22 +21,15 @@ namespace klamm {
 /// Like splitList(), but keeps only the first occurrence of each entry.
 [[nodiscard]] std::vector<std::string> splitDistinct(std::string_view text);
 
-/// Parses all of `text` like std::from_chars(), which macOS lacks for a double.
-[[nodiscard]] std::optional<double> parseDouble(std::string_view text);
-
 /// Parses a decimal number with an optional sign. Returns nothing unless the trimmed text is a number that fits in T.
 template <class T>
-[[nodiscard]] std::optional<T> parseDecimal(std::string_view text) noexcept(std::is_integral_v<T>) {
+[[nodiscard]] std::optional<T> parseDecimal(std::string_view text) noexcept {
   text = trimmed(text);
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  if constexpr (std::is_same_v<T, double>) {
-    return parseDouble(text);
-  } else {
-    T value{};
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, 10);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return value;
-  }
+  T value{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
 }
 
 /// Returns the candidate closest to `word`, or an empty string if all are more than `maxEdits` away. An edit inserts,

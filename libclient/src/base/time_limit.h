@@ -1,10 +1,7 @@
 #pragma once
-// Checks durations from the configuration or the application, and clamps them so that they cannot overflow.
-
-#include <klamm/error.h>
+// Clamps durations from the configuration or the application, so that they cannot overflow.
 
 #include <algorithm>
-#include <optional>
 
 #include "base/clock.h"
 
@@ -20,11 +17,5 @@ inline constexpr Duration kNoLimit = std::chrono::hours(24 * 365 * 50);
   return std::clamp(time, -maximum, maximum);
 }
 [[nodiscard]] constexpr TimePoint after(TimePoint now, Millis wait) noexcept { return now + withinLimit(wait); }
-
-/// Returns an error for a negative timeout. Call it before you change any state.
-[[nodiscard]] inline Error checkTimeout(std::optional<Millis> timeout) {
-  if (timeout && *timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
-  return {};
-}
 
 }  // namespace klamm

@@ -1,11 +1,10 @@
 #include "base/time_text.h"
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <ctime>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm {
@@ -43,7 +42,7 @@ Result<Millis> parseIsoDuration(std::string_view text) {
     isValid &= part && !__builtin_add_overflow(total, sign * *part, &total);
   }
   if (isValid && parser.isComplete()) return Millis(total);
-  return fail(ErrorCode::InvalidClientConfig, fmt::format("'{}' is not an ISO-8601 duration such as P1DT2H30M", text));
+  return fail(ErrorCode::InvalidClientConfig, formatted("'{}' is not an ISO-8601 duration such as P1DT2H30M", text));
 }
 
 std::optional<Millis> parseShortDuration(std::string_view text) {
@@ -75,7 +74,7 @@ std::optional<std::string> dateText(std::int64_t day) {
   constexpr std::int64_t kLastDay = 2'932'896;  // 9999-12-31
   if (day < kFirstDay || day > kLastDay) return std::nullopt;
   const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(day))};
-  return fmt::format("{:04}-{:02}-{:02}", int{date.year()}, unsigned{date.month()}, unsigned{date.day()});
+  return formatted("{:04}-{:02}-{:02}", int{date.year()}, unsigned{date.month()}, unsigned{date.day()});
 }
 
 std::optional<std::string> dateTimeText(std::int64_t time, int fractionDigits) {
@@ -86,16 +85,16 @@ std::optional<std::string> dateTimeText(std::int64_t time, int fractionDigits) {
   if (!date) return std::nullopt;
   const std::int64_t units = time % perDay + (borrows ? perDay : 0);
   const std::int64_t second = units / perSecond;
-  return fmt::format("{}T{:02}:{:02}:{:02}.{:0{}}", *date, second / 3600, second / 60 % 60, second % 60,
-                     units % perSecond, fractionDigits);
+  return formatted("{}T{:02}:{:02}:{:02}.{:0{}}", *date, second / 3600, second / 60 % 60, second % 60,
+                   units % perSecond, fractionDigits);
 }
 
 std::string localTimeText(std::int64_t millis) {
   const auto seconds = static_cast<std::time_t>(millis / 1000);
   std::tm local = {};
   ::localtime_r(&seconds, &local);
-  return fmt::format("{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", 1900 + local.tm_year, local.tm_mon + 1, local.tm_mday,
-                     local.tm_hour, local.tm_min, local.tm_sec, millis % 1000);
+  return formatted("{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", 1900 + local.tm_year, local.tm_mon + 1, local.tm_mday,
+                   local.tm_hour, local.tm_min, local.tm_sec, millis % 1000);
 }
 
 std::int64_t fractionUnits(std::string_view digits, int fractionDigits) {

@@ -35,7 +35,7 @@ class IoClient final : public Client {
     try {
       thread_ = startThread([this] {
         platform::nameThread(settings_.threadName);
-        if (const Error error = attempt([this] { loop_->run(); })) failWith(error);
+        if (const Status ran = attempt([this] { loop_->run(); }); !ran) failWith(ran.error());
       });
     } catch (const std::system_error& error) {
       return fail(ErrorCode::IoFailed, std::string("starting the I/O thread: ") + error.what());
@@ -71,18 +71,18 @@ class IoClient final : public Client {
  private:
   /// Returns a fatal error if `work` throws.
   template <class Work>
-  Error attempt(Work work) noexcept {
+  Status attempt(Work work) noexcept {
     try {
       work();
       return {};
     } catch (const std::bad_alloc&) {
-      return outOfMemory();
+      return fail(outOfMemory());
     } catch (const std::exception& error) {
       log_.error("an exception on the I/O thread: {}", error.what());
     } catch (...) {
       log_.error("an exception on the I/O thread");
     }
-    return Error(ErrorCode::Cancelled, "internal error").asFatal();
+    return fail(Error(ErrorCode::Cancelled, "internal error").asFatal());
   }
 
   /// A callback that throws must not keep the other parts open.
@@ -97,7 +97,7 @@ class IoClient final : public Client {
     if (onFailure_) static_cast<void>(attempt([&] { onFailure_(error); }));
     shutDown(error);
     loop_->stop();
-    while (attempt([this] { loop_->run(); })) {  // the tasks that were accepted may hold callbacks
+    while (!attempt([this] { loop_->run(); })) {  // the tasks that were accepted may hold callbacks
     }
   }
 

@@ -1,9 +1,8 @@
 #include "client/commit_metadata.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::client {
@@ -31,8 +30,8 @@ std::optional<CommitNote> CommitNote::parse(std::string_view metadata) noexcept 
 }
 
 std::string CommitNote::toString() const {
-  if (since < 0) return fmt::format("klamm:{}", partitions);
-  return fmt::format("klamm:{},{},{}", partitions, subscription, since);
+  if (since < 0) return formatted("klamm:{}", partitions);
+  return formatted("klamm:{},{},{}", partitions, subscription, since);
 }
 
 void hideNotes(OffsetMap& committed) noexcept {

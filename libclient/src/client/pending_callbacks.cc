@@ -6,13 +6,13 @@
 
 namespace klamm::client {
 
-Error PendingCallbacks::track(DoneCallback callback, const Log& log, const std::function<void(DoneCallback)>& start) {
+Status PendingCallbacks::track(DoneCallback callback, const Log& log, const std::function<void(DoneCallback)>& start) {
   const detail::CancellationGuard noCancel;
   std::uint64_t id = 0;
   Entry entry{std::move(callback), log};
   {
     const MutexLock lock(mutex_);
-    if (ended_) return ended_;
+    if (ended_) return fail(ended_);
     id = ++lastId_;
     entries_.emplace(id, std::move(entry));
   }

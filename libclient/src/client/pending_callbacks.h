@@ -10,6 +10,7 @@
 
 #include "base/logging.h"
 #include "base/mutex.h"
+#include "base/result.h"
 
 namespace klamm::client {
 
@@ -19,7 +20,7 @@ class PendingCallbacks {
  public:
   /// Keeps `callback` and calls `start(done)`. The work then calls `done` with its result. If this function returns an
   /// error or throws, the callback never runs.
-  [[nodiscard]] Error track(DoneCallback callback, const Log& log, const std::function<void(DoneCallback)>& start);
+  [[nodiscard]] Status track(DoneCallback callback, const Log& log, const std::function<void(DoneCallback)>& start);
   /// Runs the remaining callbacks in call order, and makes track() fail.
   void failAll(const Error& reason);
 

@@ -9,10 +9,10 @@ namespace klamm::compress::detail {
 /// The piece size for streams, and the initial growth step for one-shot decompression.
 inline constexpr std::size_t kPieceSize = 64 * 1024;
 
-[[nodiscard]] inline tl::unexpected<Error> corrupt(CompressionType type, std::string_view problem) {
+[[nodiscard]] inline std::unexpected<Error> corrupt(CompressionType type, std::string_view problem) {
   return fail(ErrorCode::CorruptMessage, std::string(compressionName(type)).append(": ").append(problem));
 }
-[[nodiscard]] inline tl::unexpected<Error> overLimit(CompressionType type, std::size_t limit) {
+[[nodiscard]] inline std::unexpected<Error> overLimit(CompressionType type, std::size_t limit) {
   return fail(ErrorCode::MessageTooLarge, std::string(compressionName(type))
                                               .append(": the content is larger than ")
                                               .append(std::to_string(limit))
@@ -72,7 +72,7 @@ class FrameStream final : public DecompressionStream {
     piece_.resize(kPieceSize);
     const auto filled = frames_.read(piece_.data(), piece_.size());
     failed_ = !filled;
-    if (!filled) return tl::unexpected<Error>(filled.error());
+    if (!filled) return std::unexpected<Error>(filled.error());
     return BytesView(piece_.data(), *filled);
   }
 

@@ -1,10 +1,10 @@
 #include "http/client.h"
 
-#include <fmt/format.h>
-
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/platform/system.h"
+#include "base/url.h"
 #include "net/tls/failure.h"
 
 #ifdef KLAMM_HAS_CURL
@@ -48,7 +48,7 @@ Result<Curl> bindCurl() {
   KLAMM_CURL_FUNCTIONS(KLAMM_BIND)
 #undef KLAMM_BIND
   if (const CURLcode code = curl.global_init(CURL_GLOBAL_DEFAULT); code != CURLE_OK)
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("libcurl cannot start: {}", curl.easy_strerror(code)));
+    return fail(ErrorCode::InvalidClientConfig, formatted("libcurl cannot start: {}", curl.easy_strerror(code)));
   return curl;
 }
 
@@ -188,18 +188,18 @@ class Transfer {
       const TimePoint now = systemClock().now();
       if (connectedAfter > 0 && deadline == TimePoint::max()) deadline = after(now, request_.readTimeout);
       if (now >= deadline)
-        return fail(ErrorCode::NetworkException, fmt::format("{} {} ms", kNoResponse, request_.readTimeout.count()));
+        return fail(ErrorCode::NetworkException, formatted("{} {} ms", kNoResponse, request_.readTimeout.count()));
       if (curl_.multi_poll(multi_, nullptr, 0, kPollMillis, nullptr) != CURLM_OK) break;
     }
     return fail(ErrorCode::NetworkException, "it was interrupted");
   }
 
-  [[nodiscard]] tl::unexpected<Error> failure(CURLcode code) const {
+  [[nodiscard]] std::unexpected<Error> failure(CURLcode code) const {
     const std::string cause = cause_[0] != '\0' ? printableText(cause_) : curl_.easy_strerror(code);
     switch (code) {
       case CURLE_WRITE_ERROR:
         return fail(ErrorCode::NetworkException,
-                    fmt::format("the response is larger than {} MiB", request_.maxResponseBytes >> 20U));
+                    formatted("the response is larger than {} MiB", request_.maxResponseBytes >> 20U));
       case CURLE_PEER_FAILED_VERIFICATION:
       case CURLE_SSL_CACERT_BADFILE:
       case CURLE_SSL_CERTPROBLEM:
@@ -257,18 +257,9 @@ Result<HttpResponse> sendHttp(const HttpRequest& request, const std::atomic<bool
   Result<HttpResponse> response = sendWithCurl(request, cancelled);
   if (response) return response;
   return fail(response.error().code(),
-              fmt::format("the request to {} failed: {}", printableUrl(request.url), response.error().context()));
+              formatted("the request to {} failed: {}", printableUrl(request.url), response.error().context()));
 }
 
 bool isTlsRefusal(const Error& error) { return net::quotesTlsRefusal(error.context()); }
-
-std::string printableUrl(std::string_view url) {
-  std::string text(url.substr(0, url.find_first_of("?#")));
-  const std::size_t slashes = text.find("//");
-  if (slashes == std::string::npos) return text;
-  const std::size_t at = text.rfind('@', text.find('/', slashes + 2));
-  if (at != std::string::npos && at > slashes) text.erase(slashes + 2, at - slashes - 1);
-  return text;
-}
 
 }  // namespace klamm

@@ -55,7 +55,4 @@ using HttpSender = std::function<Result<HttpResponse>(const HttpRequest&, const 
 /// speak TLS. libcurl gives these the same codes as a lost connection.
 [[nodiscard]] bool isTlsRefusal(const Error& error);
 
-/// Returns the URL without its password and query, for messages.
-[[nodiscard]] std::string printableUrl(std::string_view url);
-
 }  // namespace klamm

@@ -1,7 +1,5 @@
 #include "json/json.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <bit>
 #include <cmath>
@@ -9,6 +7,7 @@
 #include <utility>
 
 #include "base/float_text.h"
+#include "base/format.h"
 #include "base/utf8.h"
 
 namespace klamm {
@@ -63,8 +62,8 @@ class TreeBuilder {
     cause =
         cause.substr(0, std::min(cause.find("; last read"), cause.find(" parsing '"))).substr(cause.find(']') + 1, 200);
     constexpr std::string_view kPrefix = " parse error";
-    error_ = cause.starts_with(kPrefix) ? fmt::format("invalid JSON{}", cause.substr(kPrefix.size()))
-                                        : fmt::format("invalid JSON:{}", cause);
+    error_ = cause.starts_with(kPrefix) ? formatted("invalid JSON{}", cause.substr(kPrefix.size()))
+                                        : formatted("invalid JSON:{}", cause);
     return false;
   }
 
@@ -75,7 +74,7 @@ class TreeBuilder {
     if (value != nullptr)
       *value = {.type = type, .number = number, .key = std::exchange(key_, {}), .text = std::move(text)};
     if (type == Type::Array || type == Type::Object) open_.push_back(value);
-    if (open_.size() > maxDepth_) error_ = fmt::format("the JSON is nested more than {} levels deep", maxDepth_);
+    if (open_.size() > maxDepth_) error_ = formatted("the JSON is nested more than {} levels deep", maxDepth_);
     return error_.empty();
   }
 
@@ -89,16 +88,22 @@ class TreeBuilder {
 void appendQuoted(std::string& out, std::string_view text, bool isBytes) {
   constexpr std::string_view kEscaped = "\"\\\b\f\n\r\t";
   out += '"';
-  for (const char c : text) {
-    const unsigned byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || c == '"' || c == '\\') {
-      const std::size_t index = kEscaped.find(c);
-      out += index < kEscaped.size() ? std::string{'\\', "\"\\bfnrt"[index]} : fmt::format("\\u{:04X}", byte);
-    } else if (isBytes && byte >= 0x80) {
-      out += {static_cast<char>(0xC0 | byte >> 6), static_cast<char>(byte & 0xBF)};
+  const auto isPlain = [isBytes](unsigned char c) {
+    return c >= 0x20 && c != '"' && c != '\\' && (c < 0x80 || !isBytes);
+  };
+  for (;;) {
+    const auto plain = static_cast<std::size_t>(std::find_if_not(text.begin(), text.end(), isPlain) - text.begin());
+    out += text.substr(0, plain);
+    if (plain == text.size()) break;
+    const unsigned byte = static_cast<unsigned char>(text[plain]);
+    if (byte >= 0x80) {
+      out += static_cast<char>(0xC0 | byte >> 6);
+      out += static_cast<char>(byte & 0xBF);
     } else {
-      out += c;
+      const std::size_t index = kEscaped.find(text[plain]);
+      out += index < kEscaped.size() ? std::string{'\\', "\"\\bfnrt"[index]} : formatted("\\u{:04X}", byte);
     }
+    text.remove_prefix(plain + 1);
   }
   out += '"';
 }

@@ -1,7 +1,6 @@
 #include "net/address.h"
 
 #include <arpa/inet.h>
-#include <fmt/format.h>
 #include <netdb.h>
 #include <netinet/in.h>
 
@@ -9,6 +8,7 @@
 #include <memory>
 
 #include "base/fork_guard.h"
+#include "base/format.h"
 
 namespace klamm::net {
 namespace {
@@ -38,7 +38,7 @@ int lookUp(const std::string& host, std::uint16_t port, int flags, std::vector<S
 }  // namespace
 
 std::string Endpoint::toString() const {
-  return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port) : fmt::format("[{}]:{}", host, port);
+  return host.find(':') == std::string::npos ? formatted("{}:{}", host, port) : formatted("[{}]:{}", host, port);
 }
 
 bool SocketAddress::isLoopback() const noexcept {
@@ -80,9 +80,9 @@ std::vector<SocketAddress> numericAddress(const std::string& host, std::uint16_t
 Result<std::vector<SocketAddress>> systemLookUp(const std::string& host, std::uint16_t port) {
   std::vector<SocketAddress> found;
   const int error = lookUp(host, port, 0, found);
-  if (error == EAI_SYSTEM) return fail(ErrorCode::ResolveFailed, fmt::format("{}: {}", host, std::strerror(errno)));
-  if (error != 0) return fail(ErrorCode::ResolveFailed, fmt::format("{}: {}", host, ::gai_strerror(error)));
-  if (found.empty()) return fail(ErrorCode::ResolveFailed, fmt::format("{}: no address", host));
+  if (error == EAI_SYSTEM) return fail(ErrorCode::ResolveFailed, formatted("{}: {}", host, std::strerror(errno)));
+  if (error != 0) return fail(ErrorCode::ResolveFailed, formatted("{}: {}", host, ::gai_strerror(error)));
+  if (found.empty()) return fail(ErrorCode::ResolveFailed, formatted("{}: no address", host));
   return found;
 }
 

@@ -1,7 +1,5 @@
 #include "net/frame_reader.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
@@ -9,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/http_peer.h"
 
 namespace klamm::net {
@@ -66,13 +65,13 @@ Result<std::optional<Buffer>> FrameReader::next() {
     return fail(ErrorCode::TlsFailed, "the peer responded with TLS: set security.protocol=SSL");
   if (first && mayBeTls_ && claimed >> 16 == 0x1603)
     return fail(ErrorCode::MalformedResponse, "the peer is using TLS on a plaintext port");
-  if (claimed <= 0) return fail(ErrorCode::MalformedResponse, fmt::format("invalid frame length {}", claimed));
+  if (claimed <= 0) return fail(ErrorCode::MalformedResponse, formatted("invalid frame length {}", claimed));
   const auto length = static_cast<std::size_t>(claimed);
   if (length > maxFrame_) {
     if (first && beginsHttpResponse({chunk_.get() + begin_, kPrefix}))
       return fail(ErrorCode::MalformedResponse, std::string(kPortSpeaksHttp));
     return fail(ErrorCode::MalformedResponse,
-                fmt::format("a frame of {} bytes exceeds the limit of {}", length, maxFrame_));
+                formatted("a frame of {} bytes exceeds the limit of {}", length, maxFrame_));
   }
   if (end_ - begin_ - kPrefix >= length) {
     const BytesView frame{chunk_.get() + begin_ + kPrefix, length};

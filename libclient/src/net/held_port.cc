@@ -1,6 +1,5 @@
 #include "net/held_port.h"
 
-#include <fmt/format.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -8,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/format.h"
 #include "base/platform/sockets.h"
 #include "net/address.h"
 
@@ -41,7 +41,7 @@ Result<std::unique_ptr<HeldPort>> HeldPort::open() {
     if (::bind(socket, address.get(), address.length) == 0) return port;
     error = errno;
   }
-  return fail(ErrorCode::IoFailed, fmt::format("cannot get a free port: {}", std::strerror(error)));
+  return fail(ErrorCode::IoFailed, formatted("cannot get a free port: {}", std::strerror(error)));
 }
 
 HeldPort::~HeldPort() { ::close(socket_); }

@@ -1,6 +1,5 @@
 #include "net/listener.h"
 
-#include <fmt/format.h>
 #include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -12,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/platform/sockets.h"
 
 namespace klamm::net {
@@ -44,7 +44,7 @@ bool bindAndListen(int socket, const SocketAddress& address, int backlog) {
 Result<int> openSocket(const SocketAddress& address, std::optional<int> backlog) {
   const auto systemFailure = [&address](const char* operation) {
     return fail(ErrorCode::IoFailed,
-                fmt::format("cannot {} {}: {}", operation, address.toEndpoint().toString(), std::strerror(errno)));
+                formatted("cannot {} {}: {}", operation, address.toEndpoint().toString(), std::strerror(errno)));
   };
   const int socket = platform::openSocket(address.family());
   if (socket < 0) return systemFailure("create a socket for");

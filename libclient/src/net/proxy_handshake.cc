@@ -1,7 +1,6 @@
 #include "net/proxy_handshake.h"
 
 #include <arpa/inet.h>
-#include <fmt/format.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::net {
@@ -42,9 +42,9 @@ std::string socksConnect(const Endpoint& to) {
 }
 
 std::string httpConnect(const Proxy& proxy, const Endpoint& to) {
-  std::string request = fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n", to.toString());
+  std::string request = formatted("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n", to.toString());
   if (!proxy.user.empty())
-    request += fmt::format("Proxy-Authorization: Basic {}\r\n", toBase64(proxy.user + ":" + proxy.password));
+    request += formatted("Proxy-Authorization: Basic {}\r\n", toBase64(proxy.user + ":" + proxy.password));
   return request + "\r\n";
 }
 
@@ -79,7 +79,7 @@ void ProxyHandshake::send(std::string_view request, Awaited response) {
 Status ProxyHandshake::onReceived(char byte) {
   ++receivedBytes_;
   if (receivedBytes_ > kMaxResponse)
-    return proxyFailure(fmt::format("its response is longer than {} bytes", kMaxResponse));
+    return proxyFailure(formatted("its response is longer than {} bytes", kMaxResponse));
   input_ += byte;
   if (awaited_ == Awaited::HttpResponse) return onHttpResponse();
   if (input_.size() < 2) return {};
@@ -110,8 +110,8 @@ Status ProxyHandshake::onSocksLogin() {
 Status ProxyHandshake::onSocksReply() {
   if (input_[0] != kSocksVersion) return wrongProtocol();
   if (const unsigned status = byteAt(1); status != 0) {
-    return proxyFailure(fmt::format("it cannot connect to {}: {}", destination_.toString(),
-                                    kSocksFailures[status <= std::size(kSocksFailures) ? status - 1 : 0]));
+    return proxyFailure(formatted("it cannot connect to {}: {}", destination_.toString(),
+                                  kSocksFailures[status <= std::size(kSocksFailures) ? status - 1 : 0]));
   }
   constexpr std::size_t kHeader = 4;
   if (input_.size() <= kHeader) return {};
@@ -133,9 +133,9 @@ Status ProxyHandshake::onHttpResponse() {
   if (status < 100 || status > 599) return wrongProtocol();
   if (status == 401 || status == 407) return loginRefused();
   if (status >= 300) {
-    return proxyFailure(fmt::format("it {} {}: HTTP status {}",
-                                    status == 403 ? "does not allow CONNECT to" : "cannot connect to",
-                                    destination_.toString(), status));
+    return proxyFailure(formatted("it {} {}: HTTP status {}",
+                                  status == 403 ? "does not allow CONNECT to" : "cannot connect to",
+                                  destination_.toString(), status));
   }
   input_.clear();  // after a 1xx, the real response follows
   if (status >= 200) awaited_ = Awaited::Nothing;
@@ -143,8 +143,8 @@ Status ProxyHandshake::onHttpResponse() {
 }
 
 Status ProxyHandshake::wrongProtocol() const {
-  return proxyFailure(fmt::format("its response is not valid {}: check the scheme and the port in klamm.proxy",
-                                  proxy_.protocol == Proxy::Protocol::Http ? "HTTP" : "SOCKS5"));
+  return proxyFailure(formatted("its response is not valid {}: check the scheme and the port in klamm.proxy",
+                                proxy_.protocol == Proxy::Protocol::Http ? "HTTP" : "SOCKS5"));
 }
 
 Status ProxyHandshake::loginRefused() const {
@@ -154,8 +154,8 @@ Status ProxyHandshake::loginRefused() const {
 
 std::string ProxyHandshake::stoppedText(std::string_view event) const {
   if (awaited_ == Awaited::SocksMethod)
-    return fmt::format("it {} before the SOCKS5 handshake: check the scheme and the port in klamm.proxy", event);
-  return fmt::format("it {} after the request to connect to {}", event, destination_.toString());
+    return formatted("it {} before the SOCKS5 handshake: check the scheme and the port in klamm.proxy", event);
+  return formatted("it {} after the request to connect to {}", event, destination_.toString());
 }
 
 }  // namespace klamm::net

@@ -1,7 +1,6 @@
 #include "net/route.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::net {
@@ -16,7 +15,7 @@ Endpoint Route::destination(const Endpoint& to) const {
 Error Route::failure(const Endpoint& to, ErrorCode code, const std::string& cause) const {
   // ResolveFailed would count against bootstrap.resolve.timeout.ms, and end the client.
   if (proxy_ && code == ErrorCode::ResolveFailed) code = ErrorCode::NetworkException;
-  return {code, fmt::format("connecting to {}: {}{}", to.toString(), proxy_ ? "proxy " : kMappedTo, cause)};
+  return {code, formatted("connecting to {}: {}{}", to.toString(), proxy_ ? "proxy " : kMappedTo, cause)};
 }
 
 }  // namespace klamm::net

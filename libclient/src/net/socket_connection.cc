@@ -1,6 +1,5 @@
 #include "net/socket_connection.h"
 
-#include <fmt/format.h>
 #include <klamm/detail/cancellation.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,6 +13,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/http_peer.h"
 #include "base/platform/sockets.h"
 #include "net/route.h"
@@ -35,9 +35,9 @@ Error readFailure(const Error& error, const ConnectionOptions& options) {
   if (proxy == nullptr || error.code() != ErrorCode::TlsFailed) return error;
   const std::string& text = error.context();
   if (!text.ends_with(notTls("", TlsRole::Client)) && !text.ends_with(kPortSpeaksHttp)) return error;
-  return {ErrorCode::NetworkException,
-          fmt::format("proxy {}: it accepted the tunnel, but then sent something other than TLS",
-                      proxy->address.toString())};
+  return {
+      ErrorCode::NetworkException,
+      formatted("proxy {}: it accepted the tunnel, but then sent something other than TLS", proxy->address.toString())};
 }
 
 /// Sends or receives a little. Returns false if the socket is not ready.
@@ -147,8 +147,8 @@ void SocketConnection::abandonAttempt(const std::string& reason) {
 }
 
 void SocketConnection::onAttemptFailed(const std::string& reason) {
-  attempts_ += fmt::format("{}{}: {}", attempts_.empty() ? "" : ", ",
-                           addresses_[nextAddress_ - 1].toEndpoint().toString(), reason);
+  attempts_ += formatted("{}{}: {}", attempts_.empty() ? "" : ", ",
+                         addresses_[nextAddress_ - 1].toEndpoint().toString(), reason);
 }
 
 /// Called when a connecting socket becomes writable or fails.
@@ -202,7 +202,7 @@ void SocketConnection::open() {
 /// A client's handshake gets the remainder of its connect timeout.
 void SocketConnection::startHandshake() {
   const bool client = options_.tls->role() == TlsRole::Client;
-  const std::string peer = fmt::format("TLS handshake{}", client ? " with " + target_.toString() : "");
+  const std::string peer = formatted("TLS handshake{}", client ? " with " + target_.toString() : "");
   handshaking_ = true;
   reader_.expectNoTls();
   handshakeTimer_ = loop_.schedule(

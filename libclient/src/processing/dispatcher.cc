@@ -14,13 +14,12 @@
 
 #include "processing/dispatcher.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/time_limit.h"
 #include "client/errors/cause.h"
 
@@ -33,9 +32,9 @@ constexpr Duration kWarningInterval = std::chrono::seconds(10);
 std::string describeFailure(const PendingRecord& pending, const Outcome& outcome) {
   const std::string failureText = outcome.verdict == detail::Verdict::Rejected
                                       ? "was rejected"
-                                      : fmt::format("failed in attempt {}", pending.attempts);
-  return fmt::format("{} at offset {} {}: {}", pending.assignment->partition.toString(), pending.offset, failureText,
-                     outcome.message);
+                                      : formatted("failed in attempt {}", pending.attempts);
+  return formatted("{} at offset {} {}: {}", pending.assignment->partition.toString(), pending.offset, failureText,
+                   outcome.message);
 }
 
 std::exception_ptr processingException(const PendingRecord& pending, std::string message,
@@ -194,8 +193,8 @@ void Dispatcher::onForwarded(const FailedRecord& failed, const std::string& topi
   if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(pending, failed.outcome), topic);
   const MutexLock lock(mutex_);
   if (scheduler_.onForwarded(pending, isDeadLetter, !error) == Scheduler::FailureAction::GiveUp) {
-    std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(pending, failed.outcome),
-                                      topic, client::causeOf(error));
+    std::string message = formatted("{}; cannot move it to topic '{}': {}", describeFailure(pending, failed.outcome),
+                                    topic, client::causeOf(error));
     abortLocked(processingException(pending, std::move(message), exceptionOf(error)));
   }
   wakeThreads();

@@ -23,9 +23,9 @@ void runForwarder(Dispatcher& dispatcher, detail::ProducerBackend& producer, con
     const auto done = [&dispatcher, &topic, sent = *failed](const RecordMetadata&, const Error& error) {
       dispatcher.runGuarded([&] { dispatcher.onForwarded(sent, topic, error); });
     };
-    const Error refused = producer.send(
+    const Status queued = producer.send(
         {.topic = topic, .timestamp = now, .key = record.key, .value = record.value, .headers = headers}, done);
-    if (refused) done({}, refused);
+    if (!queued) done({}, queued.error());
   }
 }
 

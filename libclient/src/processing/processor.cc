@@ -97,9 +97,9 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
   // An error still ends with the last commit. An exception skips it, because the positions may then have passed records
   // that never reached the scheduler.
   dispatcher_->runGuarded([&] {
-    Error error = start(topics, handler);
-    while (!error && !dispatcher_->isStopping()) error = step();
-    if (error) dispatcher_->abort(exceptionOf(error));
+    Status status = start(topics, handler);
+    while (status && !dispatcher_->isStopping()) status = step();
+    if (!status) dispatcher_->abort(exceptionOf(status.error()));
     finish();
   });
 
@@ -117,11 +117,9 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
   return failure;
 }
 
-Error Processor::start(const std::vector<std::string>& topics, const Handler& handler) {
-  Result<Stages> stages = settings_.stagesOf(topics);
-  if (!stages) return stages.error();
-  stages_ = std::move(*stages);
-  if (Error error = subscribe({})) return error;
+Status Processor::start(const std::vector<std::string>& topics, const Handler& handler) {
+  KLAMM_TRY_ASSIGN(stages_, settings_.stagesOf(topics));
+  KLAMM_TRY(subscribe({}));
 
   // If this member died before its first commit, the next owner would reset again, and with "latest" would skip the
   // unfinished records.
@@ -145,11 +143,11 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   return {};
 }
 
-Error Processor::subscribe(const std::set<std::string>& assignedTopics) {
+Status Processor::subscribe(const std::set<std::string>& assignedTopics) {
   if (producer_) {
     auto missing = createMissingTopics(settings_, stages_, assignedTopics, *dispatcher_, wake_, log_);
     // A stop interrupts the creation of the topics, which is no failure of the run.
-    if (!missing) return dispatcher_->isStopping() ? Error() : missing.error();
+    if (!missing) return dispatcher_->isStopping() ? Status() : fail(missing.error());
     missingTopics_ = std::move(*missing);
   }
 
@@ -164,7 +162,7 @@ Error Processor::subscribe(const std::set<std::string>& assignedTopics) {
 
 // ---- reading and committing -----------------------------------------------------------------------------------------
 
-Error Processor::step() {
+Status Processor::step() {
   // The other threads wake this one only once until rearm(). So look for a stop again, or the poll could sleep through
   // it.
   dispatcher_->rearm();
@@ -182,10 +180,8 @@ Error Processor::step() {
     if (mayCommitEarly_ && (scheduler.wantsCommit() || scheduler.isAnySafe(resets))) nextCommit_ = now;
     return scheduler.advance(now);
   });
-  if (Error error = consumer_->resume(resumed)) return error;
-  if (now >= nextCommit_) {
-    if (Error error = commitAsync(now)) return error;
-  }
+  KLAMM_TRY(consumer_->resume(resumed));
+  if (now >= nextCommit_) KLAMM_TRY(commitAsync(now));
 
   // Poll until the next work is due. Nothing wakes the poll when a held partition's position becomes safe to commit.
   const TimePoint nextCheck = resets.empty() ? TimePoint::max() : now + kCheckInterval;
@@ -229,26 +225,26 @@ TimePoint Processor::grantFetch(TimePoint now) {
   return now;
 }
 
-Error Processor::poll(TimePoint until) {
+Status Processor::poll(TimePoint until) {
   RecordCopier copier(*dispatcher_, stages_, settings_.options.ordering, clock_);
   detail::FetchedRecords fetched;
-  const Error error = consumer_->poll(millisUntil(until, clock_.now()), fetched, {.decoder = &copier});
+  const Status polled = consumer_->poll(millisUntil(until, clock_.now()), fetched, {.decoder = &copier});
   const std::optional<TopicPartition> full = copier.admit(fetched, log_);
 
   // The copier acts as the deserializer, and rejects a record that does not fit in the buffer. That is no failure, but
   // the partition must pause, or every poll would stop at the same record. `full` names that partition, unless the
   // handlers have made room meanwhile.
-  const bool isRefusal = error.code() == ErrorCode::SerializationFailed;
-  if (error && !isRefusal && error.code() != ErrorCode::Wakeup) return error;
-  return full ? pause(*full) : Error();
+  const bool isRefusal = errorCodeOf(polled) == ErrorCode::SerializationFailed;
+  if (!polled && !isRefusal && errorCodeOf(polled) != ErrorCode::Wakeup) return polled;
+  return full ? pause(*full) : Status();
 }
 
-Error Processor::pause(const TopicPartition& partition) {
-  const Error error = consumer_->pause({partition});
-  return error.code() == ErrorCode::IllegalState ? Error() : error;  // the same poll() may have revoked it
+Status Processor::pause(const TopicPartition& partition) {
+  const Status paused = consumer_->pause({partition});
+  return errorCodeOf(paused) == ErrorCode::IllegalState ? Status() : paused;  // the same poll() may have revoked it
 }
 
-Error Processor::commitAsync(TimePoint now) {
+Status Processor::commitAsync(TimePoint now) {
   // Free the finished records. A poll does so only if new ones arrive.
   dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });
   reportSlowHandlers(now);
@@ -327,7 +323,7 @@ void Processor::onPartitionsAssigned(const TopicPartitions& partitions) {
     if (missingTopics_.contains(partition.topic)) appeared.insert(partition.topic);
   }
   if (!appeared.empty()) {
-    if (const Error error = subscribe(appeared)) dispatcher_->abort(exceptionOf(error));
+    if (const Status status = subscribe(appeared); !status) dispatcher_->abort(exceptionOf(status.error()));
   }
 
   // The join has renewed the session, so handlers may start again.
@@ -347,8 +343,8 @@ void Processor::onPartitionsRevoked(const TopicPartitions& partitions) {
   if (commitBy_ == TimePoint::max())
     release(partitions, clock_.now() + std::min<Duration>(settings_.options.drainTimeout, limit));
   const TimePoint deadline = std::min(commitBy_, clock_.now() + std::min<Duration>(kFinalCommitTimeout, limit / 2));
-  if (const Error error = commitFinalOffsets(deadline))
-    log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
+  if (const Status status = commitFinalOffsets(deadline); !status)
+    log_.warn("some finished records will be handled again, because a commit failed: {}", status.error().message());
 
   // finish() must not retry these offsets, because it could overwrite the next owner's.
   for (const TopicPartition& partition : partitions) finalOffsets_.erase(partition);
@@ -406,12 +402,12 @@ void Processor::abandon(const TopicPartitions& partitions) {
     log_.warn("abandoned the running work on {} record(s), which will be handled again", count);
 }
 
-Error Processor::commitFinalOffsets(TimePoint deadline) {
+Status Processor::commitFinalOffsets(TimePoint deadline) {
   while (!finalOffsets_.empty()) {
-    const Error error = consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()));
-    if (!error) break;
+    const Status committed = consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()));
+    if (committed) break;
     // A worker or stop() may interrupt the commit with a wakeup. Giving up then would repeat finished records.
-    if (error.code() != ErrorCode::Wakeup || clock_.now() >= deadline) return error;
+    if (errorCodeOf(committed) != ErrorCode::Wakeup || clock_.now() >= deadline) return committed;
   }
   finalOffsets_.clear();
   return {};
@@ -422,13 +418,14 @@ void Processor::finish() {
 
   // Keep time for leaving the group. It would otherwise wait for this member's session to expire.
   commitBy_ = clock_.now() + kFinalCommitTimeout - timeToLeave_;
-  Error error = commitFinalOffsets(commitBy_);
+  Status status = commitFinalOffsets(commitBy_);
   // A cooperative member keeps its partitions while it rejoins, but can commit only afterwards. The join needs polls.
-  while (error.code() == ErrorCode::RebalanceInProgress && clock_.now() < commitBy_) {
-    error = poll(std::min(commitBy_, clock_.now() + settings_.retryBackoff));
-    if (!error) error = commitFinalOffsets(commitBy_);
+  while (errorCodeOf(status) == ErrorCode::RebalanceInProgress && clock_.now() < commitBy_) {
+    status = poll(std::min(commitBy_, clock_.now() + settings_.retryBackoff));
+    if (status) status = commitFinalOffsets(commitBy_);
   }
-  if (error) log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
+  if (!status)
+    log_.warn("some finished records will be handled again, because a commit failed: {}", status.error().message());
 }
 
 Metrics Processor::metrics() const {
@@ -453,7 +450,7 @@ Metrics Processor::metrics() const {
                        .name = name,
                        .tags = {{"group-id", settings_.group}},
                        .value = static_cast<double>(value)});
-  throwIfError(consumer_->metrics(metrics));
+  std::ranges::move(valueOrThrow(consumer_->metrics()), std::back_inserter(metrics));
   if (producer_) std::ranges::move(producer_->metrics(), std::back_inserter(metrics));
   return metrics;
 }
@@ -462,22 +459,16 @@ Metrics Processor::metrics() const {
 
 namespace klamm::detail {
 
-std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config, ParallelBackend::Options options,
-                                                     Error& error) {
+Result<std::unique_ptr<ParallelBackend>> makeParallelBackend(const Config& config, ParallelBackend::Options options) {
   const CancellationGuard noCancel;
-  Result<processing::Settings> settings = processing::Settings::from(config, std::move(options));
-  if (!settings) {
-    error = settings.error();
-    return nullptr;
-  }
-  auto consumer = consumer::makeNetworkConsumer(settings->consumer, error);
+  KLAMM_TRY_ASSIGN(processing::Settings settings, processing::Settings::from(config, std::move(options)));
+  KLAMM_TRY_ASSIGN(auto consumer, consumer::makeNetworkConsumer(settings.consumer));
   std::unique_ptr<ProducerBackend> producer;
   // Only retry and dead-letter topics need a producer.
-  if (!error && settings->forwards()) error = makeProducerBackend(settings->producer, nullptr, producer);
-  if (error) return nullptr;
-  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  return std::unique_ptr<ParallelBackend>(
-      ::new processing::Processor(std::move(*settings), std::move(consumer), std::move(producer)));
+  if (settings.forwards()) {
+    KLAMM_TRY_ASSIGN(producer, makeProducerBackend(settings.producer, nullptr));
+  }
+  return std::make_unique<processing::Processor>(std::move(settings), std::move(consumer), std::move(producer));
 }
 
 }  // namespace klamm::detail

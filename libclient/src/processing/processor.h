@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/process.h"
+#include "base/result.h"
 #include "base/thread.h"
 #include "client/logging/stall_log.h"
 #include "consumer/application/network_consumer.h"
@@ -40,16 +41,16 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
 
  private:
   void wake() noexcept;
-  [[nodiscard]] Error start(const std::vector<std::string>& topics, const Handler& handler);
+  [[nodiscard]] Status start(const std::vector<std::string>& topics, const Handler& handler);
   /// Creates the topics for failed records whose source exists, and subscribes.
-  [[nodiscard]] Error subscribe(const std::set<std::string>& assignedTopics);
-  [[nodiscard]] Error step();
+  [[nodiscard]] Status subscribe(const std::set<std::string>& assignedTopics);
+  [[nodiscard]] Status step();
   /// These two return when to call them again.
   TimePoint followSession(TimePoint now);
   [[nodiscard]] TimePoint grantFetch(TimePoint now);
-  [[nodiscard]] Error poll(TimePoint until);
-  [[nodiscard]] Error pause(const TopicPartition& partition);
-  [[nodiscard]] Error commitAsync(TimePoint now);
+  [[nodiscard]] Status poll(TimePoint until);
+  [[nodiscard]] Status pause(const TopicPartition& partition);
+  [[nodiscard]] Status commitAsync(TimePoint now);
   void onCommit(const OffsetMap& stored, const std::vector<Commit::Progress>& progress, const Error& error);
 
   void onPartitionsAssigned(const TopicPartitions& partitions) override;
@@ -58,7 +59,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   /// Waits for the partitions' active records, adds their offsets to finalOffsets_, and abandons them.
   void release(const TopicPartitions& partitions, TimePoint deadline);
   void abandon(const TopicPartitions& partitions);
-  [[nodiscard]] Error commitFinalOffsets(TimePoint deadline);
+  [[nodiscard]] Status commitFinalOffsets(TimePoint deadline);
   void finish();
   void reportSlowHandlers(TimePoint now);
   [[nodiscard]] TopicPartitions assigned();

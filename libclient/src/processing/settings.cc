@@ -1,12 +1,12 @@
 #include "processing/settings.h"
 
-#include <fmt/format.h>
 #include <strings.h>
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/time_limit.h"
 #include "client/config/checked_config.h"
@@ -28,12 +28,12 @@ Status require(bool condition, std::string message) {
 Status requireTopicName(const std::string& name, const char* optionName) {
   return require(
       consumer::isLegalName(name),
-      fmt::format("{} '{}' must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'", optionName, name));
+      formatted("{} '{}' must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'", optionName, name));
 }
 
 Status limitDuration(Millis& time, const char* name) {
   time = withinLimit(time);
-  return require(time >= Millis(0), fmt::format("{} must not be negative", name));
+  return require(time >= Millis(0), formatted("{} must not be negative", name));
 }
 
 Status checkDurations(Options& options) {
@@ -48,7 +48,7 @@ Status checkDurations(Options& options) {
   for (auto& [topic, delay] : options.topicDelays) problems.add(limitDuration(delay, "a topic delay"));
   problems.add(
       require(options.retry.backoff <= options.retry.maxBackoff,
-              fmt::format("the backoff exceeds the max backoff, which is {} ms", options.retry.maxBackoff.count())));
+              formatted("the backoff exceeds the max backoff, which is {} ms", options.retry.maxBackoff.count())));
   return problems.status();
 }
 
@@ -56,7 +56,7 @@ Status checkOptions(const Options& options) {
   Problems problems;
   problems.add(require(options.concurrency > 0, "concurrency must be 1 or more"));
   problems.add(require(options.threads == 0 || (options.threads > 0 && options.threads <= options.concurrency),
-                       fmt::format("threads must be between 0 and concurrency, which is {}", options.concurrency)));
+                       formatted("threads must be between 0 and concurrency, which is {}", options.concurrency)));
   problems.add(require(options.maxBufferedBytes > 0, "max buffered bytes must be 1 or more"));
   problems.add(require(options.maxUncommittedRecords > 0, "max uncommitted records must be 1 or more"));
   problems.add(require(options.retry.attempts > 0, "attempts counts the first attempt, so it must be 1 or more"));
@@ -157,7 +157,7 @@ Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const 
     KLAMM_TRY(requireTopicName(source, "the topic"));
     std::shared_ptr<const Stage> next;
     for (auto delay = options.retryTopics.rbegin(); delay != options.retryTopics.rend(); ++delay) {
-      const std::string name = fmt::format("{}.{}.retry-{}", source, group, delay->count());
+      const std::string name = formatted("{}.{}.retry-{}", source, group, delay->count());
       KLAMM_TRY(requireTopicName(name, "the retry topic"));
       KLAMM_TRY(
           require(!sources.contains(name), "the consumer reads the retry topic '" + name + "' by itself: remove it"));

@@ -7,13 +7,11 @@
 
 #include "producer/settings.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <iterator>
 #include <limits>
 
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/text.h"
 #include "client/config/client_config.h"
@@ -106,15 +104,15 @@ Status readPartitioner(const Config& config, ProducerSettings& settings) {
   if (name.empty()) return {};
   const auto* const found = std::find(std::begin(kKeyPartitionerNames), std::end(kKeyPartitionerNames), name);
   if (found == std::end(kKeyPartitionerNames)) {
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("partitioner={} is invalid: the value must be one of: {}",
-                                                            name, fmt::join(kKeyPartitionerNames, ", ")));
+    return fail(ErrorCode::InvalidClientConfig, formatted("partitioner={} is invalid: the value must be one of: {}",
+                                                          name, joinedWith(kKeyPartitionerNames, ", ")));
   }
 
   // Java's two keys also decide where a record goes, and one setting would silently lose. Only "random" agrees with
   // partitioner.ignore.keys.
   if (settings.roundRobin || (settings.keyPartitioner == KeyPartitioner::Random && name != "random")) {
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("partitioner conflicts with partitioner.{}: remove one",
-                                                            settings.roundRobin ? "class" : "ignore.keys"));
+    return fail(ErrorCode::InvalidClientConfig, formatted("partitioner conflicts with partitioner.{}: remove one",
+                                                          settings.roundRobin ? "class" : "ignore.keys"));
   }
   settings.keyPartitioner = static_cast<KeyPartitioner>(found - std::begin(kKeyPartitionerNames));
   return {};
@@ -131,8 +129,8 @@ Status resolveDeliveryTimeout(const Config& config, ProducerSettings& settings, 
   if (config.has("message.timeout.ms")) {
     if (settings.deliveryTimeout <= settings.linger) {
       return fail(ErrorCode::InvalidClientConfig,
-                  fmt::format("message.timeout.ms must be greater than linger.ms, which is {}",
-                              config.get(key::lingerMs, kProducer).count()));
+                  formatted("message.timeout.ms must be greater than linger.ms, which is {}",
+                            config.get(key::lingerMs, kProducer).count()));
     }
     settings.requestTimeout = std::min(settings.requestTimeout, settings.deliveryTimeout);
     return {};

@@ -35,11 +35,11 @@ class Decoder final : public Visitor {
 
   Result<std::size_t> message(void* object) {
     if (!info_.versions.contains(version_)) {
-      return tl::unexpected<Error>(
+      return std::unexpected<Error>(
           Error(ErrorCode::UnsupportedVersion, messageName() + ": the version is not supported"));
     }
     body({object, info_.ops});
-    if (failed_) return tl::unexpected<Error>(std::move(error_));
+    if (failed_) return std::unexpected<Error>(std::move(error_));
     return position();
   }
 

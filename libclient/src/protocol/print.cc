@@ -1,9 +1,6 @@
-#include <fmt/format.h>
-
-#include <cmath>
 
 #include "base/encoding.h"
-#include "base/float_text.h"
+#include "base/format.h"
 #include "json/json.h"
 #include "protocol/codec.h"
 
@@ -32,10 +29,10 @@ class JsonPrinter final : public ConstVisitor {
     if (kind == NumberKind::Bool)
       text_ += value != 0 ? "true" : "false";
     else
-      fmt::format_to(std::back_inserter(text_), "{}", value);
+      appendFormatted(text_, "{}", value);
   }
   void float64(const Field& f, double value) override {
-    if (begin(f, value == 0)) text_ += std::isfinite(value) ? floatText(value) : '"' + floatText(value) + '"';
+    if (begin(f, value == 0)) appendJsonReal(text_, value, /*isFloat=*/false);
   }
   void uuid(const Field& f, const Uuid& value) override {
     if (begin(f, value.isZero())) appendJsonText(text_, value.toString());
@@ -52,14 +49,14 @@ class JsonPrinter final : public ConstVisitor {
     if (value == nullptr)
       text_ += "null";
     else
-      text_ += '"' + toBase64(value->text()) + '"';
+      appendJsonText(text_, toBase64(value->text()));
   }
   void records(const Field& f, const BufferChain* value) override {
     if (!begin(f, value == nullptr, value == nullptr ? "" : "SizeInBytes")) return;
     if (value == nullptr)
       text_ += "null";
     else
-      fmt::format_to(std::back_inserter(text_), "{}", value->size());
+      appendFormatted(text_, "{}", value->size());
   }
   void array(const Field& f, const ConstArray* value) override {
     if (!begin(f, value == nullptr ? f.defaultNull : value->size == 0 && !f.defaultNull)) return;
@@ -95,7 +92,7 @@ class JsonPrinter final : public ConstVisitor {
     if (version_ != kEveryVersion && !f.versions.contains(version_)) return false;
     if (isDefault && isTagged(f)) return false;
     if (!std::exchange(first_, false)) text_ += ',';
-    if (!f.name.empty()) text_.append("\"").append(f.name).append(suffix).append("\":");
+    if (!f.name.empty()) text_.append(jsonString(std::string(f.name).append(suffix))).append(":");
     return true;
   }
 

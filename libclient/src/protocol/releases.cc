@@ -1,9 +1,9 @@
 #include "protocol/releases.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string_view>
+
+#include "base/format.h"
 
 namespace klamm::protocol {
 namespace {
@@ -90,7 +90,7 @@ std::string releasesWith(ApiKey api, std::int16_t version) {
     std::string_view rest = row.releases;
     for (int at = row.firstVersion; at < version && !rest.empty(); ++at)
       rest.remove_prefix(std::min(rest.find(' '), rest.size() - 1) + 1);
-    if (!rest.empty()) return fmt::format("Kafka {} or later{}", rest.substr(0, rest.find(' ')), row.condition);
+    if (!rest.empty()) return formatted("Kafka {} or later{}", rest.substr(0, rest.find(' ')), row.condition);
   }
   return {};
 }

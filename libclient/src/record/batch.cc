@@ -3,6 +3,14 @@
 #include "record/decode.h"
 
 namespace klamm::record {
+namespace {
+
+/// Both numbers come from a peer, and a signed overflow would be undefined.
+std::int64_t addWrapping(std::int64_t base, std::int64_t delta) noexcept {
+  return static_cast<std::int64_t>(static_cast<std::uint64_t>(base) + static_cast<std::uint64_t>(delta));
+}
+
+}  // namespace
 
 RecordReader::RecordReader(const BatchHeader& header, Buffer records) noexcept
     : bytes_(std::move(records)),
@@ -45,10 +53,8 @@ bool RecordReader::next(RecordView& record) noexcept {
   if (cursor.at != cursor.end) return stopDamaged();
 
   record.headers = RecordHeaders(static_cast<std::uint32_t>(headerCount), headers);
-  record.offset = baseOffset_ + offsetDelta;
-  // Unsigned, since a hostile delta must not overflow.
-  record.timestamp = logAppendTime_.value_or(static_cast<std::int64_t>(static_cast<std::uint64_t>(baseTimestamp_) +
-                                                                       static_cast<std::uint64_t>(timestampDelta)));
+  record.offset = addWrapping(baseOffset_, offsetDelta);
+  record.timestamp = logAppendTime_.value_or(addWrapping(baseTimestamp_, timestampDelta));
   record.sizeInBytes = static_cast<std::int32_t>(cursor.end - start);
   at_ = cursor.end;
   --remaining_;
@@ -67,7 +73,7 @@ RecordReader::Run RecordReader::nextRun(std::int64_t from, std::size_t limit) no
     damaged_ = next == nullptr || disordered_;
     if (damaged_) break;
     lastScanned_ = summary.offsetDelta;
-    const std::int64_t offset = baseOffset_ + summary.offsetDelta;
+    const std::int64_t offset = addWrapping(baseOffset_, summary.offsetDelta);
     if (offset >= from) {
       if (run.count == 0) run.first = at_;
       ++run.count;

@@ -1,12 +1,11 @@
 #include "record/message_set.h"
 
-#include <fmt/format.h>
-
 #include <limits>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "compress/legacy.h"
 #include "record/encode.h"
 
@@ -20,8 +19,8 @@ constexpr std::int64_t kMaxMessageOffset = std::numeric_limits<std::int64_t>::ma
 /// Uncompressed messages are converted in runs of about this size, which bounds the memory of the copy.
 constexpr std::size_t kMessageRunBytes = std::size_t{64} * 1024;
 
-tl::unexpected<Error> corruptMessage(std::int64_t offset, std::string_view problem) {
-  return fail(ErrorCode::CorruptMessage, fmt::format("message at offset {}: {}", offset, problem));
+std::unexpected<Error> corruptMessage(std::int64_t offset, std::string_view problem) {
+  return fail(ErrorCode::CorruptMessage, formatted("message at offset {}: {}", offset, problem));
 }
 
 bool readMessageField(ByteReader& reader, std::optional<BytesView>& field) noexcept {
@@ -92,7 +91,7 @@ ConvertedMessages convertRun(const LegacyMessage& first, BytesView bytes) {
 Result<Buffer> innerMessagesOf(const LegacyMessage& wrapper, std::size_t limit) {
   const auto codec = compress::compressionFromId(wrapper.compressionId);
   if (!codec || *codec == CompressionType::Zstd)
-    return corruptMessage(wrapper.offset, fmt::format("its format has no codec {}", wrapper.compressionId));
+    return corruptMessage(wrapper.offset, formatted("its format has no codec {}", wrapper.compressionId));
   const BytesView value = wrapper.value.value_or(BytesView());
   if (wrapper.magic == 0 && *codec == CompressionType::Lz4)
     return compress::decompress(*codec, compress::withLz4HeaderChecksum(value), limit);
@@ -127,7 +126,7 @@ Result<std::optional<LegacyMessage>> readMessage(BytesView bytes, bool checkCrc)
   LegacyMessage message{.offset = loadBigEndian<std::int64_t>(bytes.data())};
   const auto length = loadBigEndian<std::int32_t>(bytes.data() + 8);
   if (length < kMinMessageLength)
-    return corruptMessage(message.offset, fmt::format("it claims a length of {} bytes, less than its header", length));
+    return corruptMessage(message.offset, formatted("it claims a length of {} bytes, less than its header", length));
   message.sizeInBytes = BatchHeader::kLogOverhead + static_cast<std::size_t>(length);
   if (bytes.size() < message.sizeInBytes) return std::nullopt;
   if (message.offset < 0 || message.offset > kMaxMessageOffset)
@@ -137,7 +136,7 @@ Result<std::optional<LegacyMessage>> readMessage(BytesView bytes, bool checkCrc)
   message.magic = static_cast<std::int8_t>(body[0]);
   if (message.magic != 0 && message.magic != 1) return corruptMessage(message.offset, "its magic is not 0 or 1");
   if (const std::uint32_t computed = checkCrc ? compress::ieeeCrc32(body) : message.crc; computed != message.crc)
-    return corruptMessage(message.offset, fmt::format("it stores CRC {} but its CRC is {}", message.crc, computed));
+    return corruptMessage(message.offset, formatted("it stores CRC {} but its CRC is {}", message.crc, computed));
   const auto attributes = std::to_integer<int>(body[1]);
   message.compressionId = attributes & BatchHeader::kCompressionMask;
   ByteReader reader(body.subspan(2));

@@ -148,10 +148,11 @@ bool hasLinkedLz4Blocks(const RecordBatchView& batch) {
   return frame.size() > kFlagsAt && (frame[kFlagsAt] & kIndependentBlocks) == std::byte{0};
 }
 
-Error checkHeader(const BatchHeader& header, const ValidationRules& rules) {
-  const auto invalid = [](std::string reason) { return Error(ErrorCode::InvalidRecord, std::move(reason)); };
+Status checkHeader(const BatchHeader& header, const ValidationRules& rules) {
+  const auto invalid = [](std::string reason) { return fail(ErrorCode::InvalidRecord, std::move(reason)); };
   if (!compress::compressionFromId(header.compressionId()))
-    return {ErrorCode::UnknownServerError, "Unknown compression type id: " + std::to_string(header.compressionId())};
+    return fail(ErrorCode::UnknownServerError,
+                "Unknown compression type id: " + std::to_string(header.compressionId()));
   if (header.count <= 0 || header.lastOffsetDelta < 0 || header.lastOffsetDelta != header.count - 1) {
     return invalid("the batch claims " + std::to_string(header.count) + " records and a last offset delta of " +
                    std::to_string(header.lastOffsetDelta));
@@ -162,7 +163,7 @@ Error checkHeader(const BatchHeader& header, const ValidationRules& rules) {
     return invalid("producer id " + std::to_string(header.producerId) + " has sequence " +
                    std::to_string(header.baseSequence));
   if (header.timestampType() == TimestampType::LogAppendTime)
-    return {ErrorCode::InvalidTimestamp, "a producer may not set the timestamp type to LogAppendTime"};
+    return fail(ErrorCode::InvalidTimestamp, "a producer may not set the timestamp type to LogAppendTime");
   return {};
 }
 
@@ -177,15 +178,15 @@ bool outOfRange(std::int64_t timestamp, const ValidationRules& rules) noexcept {
   return distance(rules.nowMillis, timestamp) > static_cast<std::uint64_t>(rules.timestampBeforeMaxMillis);
 }
 
-Error checkRecord(const RecordSummary& record, std::int32_t index, std::int64_t timestamp,
-                  const ValidationRules& rules) {
+Status checkRecord(const RecordSummary& record, std::int32_t index, std::int64_t timestamp,
+                   const ValidationRules& rules) {
   if (record.offsetDelta != index)
-    return {ErrorCode::InvalidRecord,
-            "record " + std::to_string(index) + " has offset delta " + std::to_string(record.offsetDelta)};
+    return fail(ErrorCode::InvalidRecord,
+                "record " + std::to_string(index) + " has offset delta " + std::to_string(record.offsetDelta));
   if (rules.requiresKey && !record.hasKey)
-    return {ErrorCode::InvalidRecord, "a compacted topic requires a key in every record"};
+    return fail(ErrorCode::InvalidRecord, "a compacted topic requires a key in every record");
   if (rules.timestampType == TimestampType::CreateTime && outOfRange(timestamp, rules))
-    return {ErrorCode::InvalidTimestamp, "timestamp " + std::to_string(timestamp) + " is out of range"};
+    return fail(ErrorCode::InvalidTimestamp, "timestamp " + std::to_string(timestamp) + " is out of range");
   return {};
 }
 
@@ -194,7 +195,8 @@ Error checkRecord(const RecordSummary& record, std::int32_t index, std::int64_t 
 ValidationResult validateBatch(const RecordBatchView& batch, const ValidationRules& rules) {
   const BatchHeader& header = batch.header();
   if (auto crc = batch.checkCrc(); !crc) return refuse(crc.error().code(), crc.error().context());
-  if (Error error = checkHeader(header, rules)) return refuse(error.code(), error.context());
+  if (const Status valid = checkHeader(header, rules); !valid)
+    return refuse(valid.error().code(), valid.error().context());
   if (rules.fromClient && hasLinkedLz4Blocks(batch))
     return refuse(ErrorCode::InvalidRecord, "the blocks of an LZ4 frame must be independent");
 
@@ -213,7 +215,8 @@ ValidationResult validateBatch(const RecordBatchView& batch, const ValidationRul
     }
     const auto timestamp = static_cast<std::int64_t>(static_cast<std::uint64_t>(header.baseTimestamp) +
                                                      static_cast<std::uint64_t>(record.timestampDelta));
-    if (Error error = checkRecord(record, index, timestamp, rules)) return refuse(error.code(), error.context(), index);
+    if (const Status valid = checkRecord(record, index, timestamp, rules); !valid)
+      return refuse(valid.error().code(), valid.error().context(), index);
     if (index == 0 || timestamp > result.maxTimestamp) {
       result.maxTimestamp = timestamp;
       result.offsetDeltaOfMaxTimestamp = index;

@@ -1,9 +1,8 @@
 #include "security/jaas_config.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::security {
@@ -37,15 +36,14 @@ class JaasScanner {
     return std::string(text_.substr(start, at_ - start));
   }
 
-  [[nodiscard]] tl::unexpected<Error> expected(std::string_view expectation) const {
+  [[nodiscard]] std::unexpected<Error> expected(std::string_view expectation) const {
     if (isFile_) {
       const auto line = std::ranges::count(text_.substr(0, at_), '\n') + 1;
-      return fail(ErrorCode::InvalidClientConfig, fmt::format("line {}: expected {}", line, expectation));
+      return fail(ErrorCode::InvalidClientConfig, formatted("line {}: expected {}", line, expectation));
     }
-    return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("sasl.jaas.config: expected {} at character {}; the form is "
-                            "LOGIN_MODULE required NAME=\"VALUE\" ...;",
-                            expectation, at_ + 1));
+    return fail(ErrorCode::InvalidClientConfig, formatted("sasl.jaas.config: expected {} at character {}; the form is "
+                                                          "LOGIN_MODULE required NAME=\"VALUE\" ...;",
+                                                          expectation, at_ + 1));
   }
 
  private:

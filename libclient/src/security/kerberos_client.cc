@@ -1,10 +1,10 @@
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/time_limit.h"
 #include "security/kerberos.h"
@@ -25,8 +25,8 @@ struct LoginOptions {
   std::optional<std::string> keyTab = {};       ///< set if useKeyTab is true; empty for the default
 };
 
-[[nodiscard]] tl::unexpected<Error> explained(std::string_view summary, const Error& error) {
-  return fail(error.code(), fmt::format("{}: {}", summary, error.context()));
+[[nodiscard]] std::unexpected<Error> explained(std::string_view summary, const Error& error) {
+  return fail(error.code(), formatted("{}: {}", summary, error.context()));
 }
 
 class GssapiClient final : public SaslClient {
@@ -159,7 +159,7 @@ class TicketCache final : public Credential {
     const ForkGuard noFork;
     auto client = start(host);
     if (client) return client;
-    return explained(fmt::format("cannot get a Kerberos ticket for {}/{}", service_, host), client.error());
+    return explained(formatted("cannot get a Kerberos ticket for {}/{}", service_, host), client.error());
   }
   Blocking beginBlocks() const noexcept override { return Blocking::Abandoned; }
   std::optional<std::int64_t> expiresAt() const noexcept override { return end_; }
@@ -220,10 +220,10 @@ class TicketCache final : public Credential {
 
   [[nodiscard]] Result<std::unique_ptr<SaslClient>> start(std::string_view host) const {
     // These two calls only read the handle, so several threads may make them.
-    const std::string cache = fmt::format("{}:{}", library().krb5_cc_get_type(context_.get(), cache_),
-                                          library().krb5_cc_get_name(context_.get(), cache_));
+    const std::string cache = formatted("{}:{}", library().krb5_cc_get_type(context_.get(), cache_),
+                                        library().krb5_cc_get_name(context_.get(), cache_));
     KLAMM_TRY_ASSIGN(auto credential, acquire(GSS_C_INITIATE, GSS_C_NO_NAME, cache));
-    KLAMM_TRY_ASSIGN(auto service, importName(fmt::format("{}@{}", service_, host), NameType::ServiceAtHost));
+    KLAMM_TRY_ASSIGN(auto service, importName(formatted("{}@{}", service_, host), NameType::ServiceAtHost));
     auto client = std::make_unique<GssapiClient>(std::move(credential), std::move(service));
     KLAMM_TRY(client->start());
     return client;
@@ -249,7 +249,7 @@ class TicketSource final : public CredentialSource {
     }
     auto fresh = ticketsFrom(&TicketCache::logIn);
     if (fresh) return fresh;
-    return explained(fmt::format("cannot log in to Kerberos as {}", options_.principal), fresh.error());
+    return explained(formatted("cannot log in to Kerberos as {}", options_.principal), fresh.error());
   }
   Blocking obtainBlocks() const noexcept override { return Blocking::Abandoned; }
 
@@ -276,7 +276,7 @@ class TicketSource final : public CredentialSource {
       {"IAMLoginModule", "AWS_MSK_IAM"}};
   std::string advice = "to your cluster's mechanism, or set sasl.jaas.config to Krb5LoginModule with its options";
   for (const auto& [name, mechanism] : kMechanismOf)
-    if (name == module) advice = fmt::format("to {}, which goes with {}", mechanism, name);
+    if (name == module) advice = formatted("to {}, which goes with {}", mechanism, name);
   return fail(ErrorCode::InvalidClientConfig,
               "sasl.mechanism is GSSAPI (Kerberos), its default, but sasl.jaas.config has no Kerberos login: set "
               "sasl.mechanism " +

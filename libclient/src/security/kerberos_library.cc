@@ -71,7 +71,7 @@ std::string bytesOf(const GssHandle<gss_buffer_desc>& buffer) {
 
 gss_OID mechanism() noexcept { return const_cast<gss_OID>(&kKerberos5); }
 
-tl::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor) {
+std::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor) {
   const bool hasDetail = GSS_ROUTINE_ERROR(major) == GSS_S_FAILURE || GSS_ROUTINE_ERROR(major) == GSS_S_NO_CRED;
   return fail(codeOf(static_cast<krb5_error_code>(minor)),
               hasDetail && minor != 0 ? statusText(minor, GSS_C_MECH_CODE) : statusText(major, GSS_C_GSS_CODE));

@@ -72,7 +72,7 @@ class GssHandle {
 
 /// Returns the library's text for a failed call. The code is NetworkException if no KDC responded, and otherwise
 /// SaslAuthenticationFailed.
-[[nodiscard]] tl::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor);
+[[nodiscard]] std::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor);
 
 enum class NameType { Principal, ServiceAtHost };
 [[nodiscard]] Result<GssHandle<gss_name_t>> importName(std::string_view name, NameType type);

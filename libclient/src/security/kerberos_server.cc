@@ -1,8 +1,8 @@
-#include <fmt/format.h>
 
 #include <utility>
 
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "security/kerberos.h"
@@ -109,7 +109,7 @@ Result<std::unique_ptr<ServerMechanism>> kerberosServer(const JaasConfig& jaas, 
   auto keys = kerberos::keysOf(principal, kerberos::placeNamed(jaas.option("keyTab").value_or("")));
   if (!keys) {
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("cannot read the Kerberos keys of {}: {}", principal, keys.error().context()));
+                formatted("cannot read the Kerberos keys of {}: {}", principal, keys.error().context()));
   }
   return std::make_unique<kerberos::GssapiMechanism>(*std::move(keys), context.defaultRealm(), std::move(namer),
                                                      std::move(log));

@@ -1,10 +1,9 @@
 #include "security/plain.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "security/crypto.h"
 
 namespace klamm::security {
@@ -39,7 +38,7 @@ class PlainServer final : public SaslServer {
   Result<Step> evaluate(std::string_view message) override {
     if (const auto tokens = std::count(message.begin(), message.end(), '\0') + 1; tokens != 3) {
       return fail(ErrorCode::SaslAuthenticationFailed,
-                  fmt::format("Invalid SASL/PLAIN response: expected 3 tokens, got {}", std::min<long>(tokens, 4)));
+                  formatted("Invalid SASL/PLAIN response: expected 3 tokens, got {}", std::min<long>(tokens, 4)));
     }
     const std::size_t first = message.find('\0');
     const std::size_t second = message.rfind('\0');
@@ -57,8 +56,8 @@ class PlainServer final : public SaslServer {
   }
 
  private:
-  static tl::unexpected<Error> refuse(std::string_view reason) {
-    return fail(ErrorCode::SaslAuthenticationFailed, fmt::format("Authentication failed: {}", reason));
+  static std::unexpected<Error> refuse(std::string_view reason) {
+    return fail(ErrorCode::SaslAuthenticationFailed, formatted("Authentication failed: {}", reason));
   }
 
   const JaasConfig& jaas_;

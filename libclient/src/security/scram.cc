@@ -1,11 +1,10 @@
 #include "security/scram.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/text.h"
 
@@ -116,7 +115,7 @@ class ScramClient final : public SaslClient {
   ScramClient(std::shared_ptr<const ScramPassword> password, std::string nonce)
       : password_(std::move(password)),
         nonce_(std::move(nonce)),
-        firstBare_(fmt::format("n={},r={}", escapedName(password_->user), nonce_)) {}
+        firstBare_(formatted("n={},r={}", escapedName(password_->user), nonce_)) {}
 
   std::string firstMessage() override { return "n,," + firstBare_; }
 
@@ -130,7 +129,7 @@ class ScramClient final : public SaslClient {
   }
 
  private:
-  static tl::unexpected<Error> refuse(std::string reason) {
+  static std::unexpected<Error> refuse(std::string reason) {
     return fail(ErrorCode::SaslAuthenticationFailed, std::move(reason));
   }
 
@@ -143,14 +142,14 @@ class ScramClient final : public SaslClient {
     if (!nonce->starts_with(nonce_) || nonce->size() == nonce_.size())
       return refuse("its nonce does not extend the client's");
     if (*iterations < kMinScramIterations || *iterations > kMaxAcceptedIterations) {
-      return refuse(fmt::format("it asks for {} iterations, and {} to {} are allowed", *iterations, kMinScramIterations,
-                                kMaxAcceptedIterations));
+      return refuse(formatted("it asks for {} iterations, and {} to {} are allowed", *iterations, kMinScramIterations,
+                              kMaxAcceptedIterations));
     }
     const Hash hash = password_->hash;
     const std::string salted = password_->salted(*salt, *iterations);
     const ScramCredential keys = credentialOf(hash, salted, *salt, *iterations);
-    const std::string withoutProof = fmt::format("c=biws,r={}", *nonce);
-    const std::string transcript = fmt::format("{},{},{}", firstBare_, challenge, withoutProof);
+    const std::string withoutProof = formatted("c=biws,r={}", *nonce);
+    const std::string transcript = formatted("{},{},{}", firstBare_, challenge, withoutProof);
     serverSignature_ = hmac(hash, keys.serverKey, transcript);
     const std::string proof = exclusiveOr(hmac(hash, salted, "Client Key"), hmac(hash, keys.storedKey, transcript));
     return std::optional(withoutProof + ",p=" + toBase64(proof));
@@ -177,11 +176,11 @@ class ScramServer final : public SaslServer {
 
  private:
   /// Kafka's words, which clients print.
-  tl::unexpected<Error> refuse() const {
+  std::unexpected<Error> refuse() const {
     return fail(ErrorCode::SaslAuthenticationFailed,
-                fmt::format("Authentication failed during authentication due to invalid credentials with SASL "
-                            "mechanism {}",
-                            scramName(hash_)));
+                formatted("Authentication failed during authentication due to invalid credentials with SASL "
+                          "mechanism {}",
+                          scramName(hash_)));
   }
 
   Result<Step> challenge(std::string_view message) {
@@ -201,15 +200,15 @@ class ScramServer final : public SaslServer {
     }
     auto credential = users_(*user);
     if (!credential) return refuse();
-    if (!authorizationId->empty() && *authorizationId != fmt::format("a={}", *name)) {
+    if (!authorizationId->empty() && *authorizationId != formatted("a={}", *name)) {
       return fail(ErrorCode::SaslAuthenticationFailed,
                   "Authentication failed: Client requested an authorization id that is different from username");
     }
     user_ = *user;
     credential_ = *std::move(credential);
     nonce_.insert(0, *nonce);
-    std::string first = fmt::format("r={},s={},i={}", nonce_, toBase64(credential_.salt), credential_.iterations);
-    transcript_ = fmt::format("{},{},", bare, first);
+    std::string first = formatted("r={},s={},i={}", nonce_, toBase64(credential_.salt), credential_.iterations);
+    transcript_ = formatted("{},{},", bare, first);
     return Step{std::move(first)};
   }
 

@@ -1,21 +1,18 @@
 #include "security/token_endpoint.h"
 
-#include <fmt/format.h>
-
-#include <algorithm>
-
 #include "base/encoding.h"
-#include "base/text.h"
+#include "base/format.h"
+#include "base/url.h"
 
 namespace klamm::security {
 
 Result<HttpRequest> requestFor(std::string_view key, const std::string& url, const JaasConfig& jaas, const Log& log) {
-  const bool isHttps = lowerCase(url).starts_with("https://");
-  if (!isHttps && !lowerCase(url).starts_with("http://"))
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("{} must be an https:, http: or file: URL", key));
+  const Url parts = Url::parse(url);
+  if (!parts.isHttp())
+    return fail(ErrorCode::InvalidClientConfig, formatted("{} must be an https:, http: or file: URL", key));
   KLAMM_TRY(loadCurl());
   HttpRequest request{.url = url};
-  if (!isHttps) return request;
+  if (!parts.hasScheme("https")) return request;
   const auto option = [jaas](std::string_view name) {
     return name.ends_with("store.type") ? jaas.option(name).value_or("JKS") : jaas.option(name);
   };
@@ -38,10 +35,10 @@ ErrorCode errorCodeOf(const HttpResponse& response) noexcept {
 }
 
 std::optional<std::string> pathOfFileUrl(std::string_view url) {
-  if (!lowerCase(url).starts_with("file:")) return std::nullopt;
-  url.remove_prefix(url.find(':') + 1);
-  if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
-  return urlDecoded(url);
+  const Url parts = Url::parse(url);
+  if (!parts.hasScheme("file")) return std::nullopt;
+  // A file's name may contain ? and #.
+  return urlDecoded(Url{.path = parts.path, .query = parts.query, .fragment = parts.fragment}.text());
 }
 
 }  // namespace klamm::security

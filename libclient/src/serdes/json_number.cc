@@ -1,11 +1,11 @@
 #include "serdes/json_number.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
 #include <limits>
+
+#include "base/format.h"
 
 namespace klamm::serdes {
 namespace {
@@ -69,7 +69,7 @@ std::string javaSpellingOf(std::string_view number) {
   if (isPlain && leading < 0) digits.insert(0, static_cast<std::size_t>(-leading), '0');
   const std::size_t point = isPlain && leading > 0 ? static_cast<std::size_t>(leading) + 1 : 1;
   if (point < digits.size()) digits.insert(point, 1, '.');
-  return (sign < 0 ? "-" : "") + digits + (isPlain ? "" : fmt::format("E{:+}", leading));
+  return (sign < 0 ? "-" : "") + digits + (isPlain ? "" : formatted("E{:+}", leading));
 }
 
 }  // namespace klamm::serdes

@@ -1,6 +1,5 @@
 #include "serdes/json_pattern.h"
 
-#include <fmt/format.h>
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::serdes {
@@ -29,8 +29,8 @@ constexpr std::string_view kNonSpaces =
     R"(\x00-\x08\x0E-\x1F!-\x9F\xA1-\x{167F}\x{1681}-\x{1FFF}\x{200B}-\x{2027}\x{202A}-\x{202E}\x{2030}-\x{205E})"
     R"(\x{2060}-\x{2FFF}\x{3001}-\x{FEFE}\x{FF00}-\x{10FFFF})";
 
-tl::unexpected<Error> badPattern(std::string cause) { return fail(ErrorCode::IllegalArgument, std::move(cause)); }
-tl::unexpected<Error> patternTooLarge() { return badPattern("it is too large for RE2"); }
+std::unexpected<Error> badPattern(std::string cause) { return fail(ErrorCode::IllegalArgument, std::move(cause)); }
+std::unexpected<Error> patternTooLarge() { return badPattern("it is too large for RE2"); }
 
 /// Parses the whole pattern and writes each part in RE2's syntax, so that RE2 never interprets the original.
 class PatternTranslator {
@@ -41,7 +41,7 @@ class PatternTranslator {
     KLAMM_TRY_ASSIGN(const Fragment whole, alternatives(0));
     if (!rest_.empty()) return badPattern("it has an unmatched ')'");
     // RE2 starts a search at each byte, and would find \B within a character.
-    return hasNonBoundary_ ? fmt::format("^[{}]*(?:{})", kAnyCharacter, whole.text) : whole.text;
+    return hasNonBoundary_ ? formatted("^[{}]*(?:{})", kAnyCharacter, whole.text) : whole.text;
   }
 
   struct RepeatCounts {
@@ -73,7 +73,7 @@ class PatternTranslator {
   struct Characters {
     std::uint32_t point = 0;
     std::string set = {};
-    [[nodiscard]] std::string text() const { return set.empty() ? fmt::format("\\x{{{:X}}}", point) : set; }
+    [[nodiscard]] std::string text() const { return set.empty() ? formatted("\\x{{{:X}}}", point) : set; }
   };
 
   bool take(std::string_view prefix) {
@@ -155,9 +155,9 @@ class PatternTranslator {
       const bool isRange = first.set.empty() && last.set.empty();  // otherwise the dash means itself
       content += (isRange ? "-" : "\\-") + last.text();
     }
-    if (!content.empty()) return Fragment{fmt::format("[{}{}]", isNegated ? "^" : "", content)};
+    if (!content.empty()) return Fragment{formatted("[{}{}]", isNegated ? "^" : "", content)};
     mayBeInJavaClass_ = true;
-    return Fragment{fmt::format("[{}{}]", isNegated ? "" : "^", kAnyCharacter)};
+    return Fragment{formatted("[{}{}]", isNegated ? "" : "^", kAnyCharacter)};
   }
 
   Result<Characters> characters() {
@@ -188,7 +188,7 @@ class PatternTranslator {
       point = static_cast<std::uint32_t>(rest_[0]) % 32;
       rest_.remove_prefix(1);
     }
-    if (!point) return badPattern(fmt::format("this use of \\{} is not supported", letter));
+    if (!point) return badPattern(formatted("this use of \\{} is not supported", letter));
     return Characters{*point};
   }
 
@@ -220,7 +220,7 @@ class PatternTranslator {
       return badPattern("\\p supports only short categories such as {Lu}, and scripts such as {Script=Greek}");
     ++properties_;
     if (properties_ > kMaxProperties) return patternTooLarge();
-    return Characters{0, fmt::format("\\{}{{{}}}", letter, name)};
+    return Characters{0, formatted("\\{}{{{}}}", letter, name)};
   }
 
   std::optional<RepeatCounts> takeCounts() {
@@ -254,13 +254,13 @@ class PatternTranslator {
     const std::string repeated = std::exchange(fragment.text, {});
     std::string closing;
     while (max > step) {
-      fragment.text += fmt::format("{}{}{{{}}}", min < step ? "(?:" : "", repeated, step);
-      if (min < step) closing.insert(0, fmt::format("|{}{{{},{}}})", repeated, min, step - 1));
+      fragment.text += formatted("{}{}{{{}}}", min < step ? "(?:" : "", repeated, step);
+      if (min < step) closing.insert(0, formatted("|{}{{{},{}}})", repeated, min, step - 1));
       if (fragment.text.size() > kMaxTranslatedBytes) return patternTooLarge();
       max -= step;
       min = std::max(0, min - step);
     }
-    fragment.text += fmt::format("{}{{{},{}}}{}", repeated, min, isOpen ? "" : std::to_string(max), closing);
+    fragment.text += formatted("{}{{{},{}}}{}", repeated, min, isOpen ? "" : std::to_string(max), closing);
     return {};
   }
 

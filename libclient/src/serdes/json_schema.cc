@@ -1,12 +1,13 @@
 #include "serdes/json_schema.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
+#include "base/url.h"
 
 namespace klamm::serdes {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 constexpr std::size_t kMaxUrlSize = 2048;
 constexpr std::size_t kMaxNames = 20'000;  // each holds a URL
 
-tl::unexpected<Error> malformedSchema(std::string cause) { return fail(ErrorCode::IllegalArgument, std::move(cause)); }
+std::unexpected<Error> malformedSchema(std::string cause) { return fail(ErrorCode::IllegalArgument, std::move(cause)); }
 
 bool isNameList(const JsonTree& value) {
   return value.type == JsonType::Array && std::all_of(value.items.begin(), value.items.end(), [](const JsonTree& item) {
@@ -50,20 +51,24 @@ const char* malformed(KeywordKind kind, const JsonTree& value) {
   }
 }
 
-/// Resolves a URL without a fragment. `base` may be relative too.
-std::string resolveUrl(std::string base, std::string_view url) {
-  if (url.empty()) return base;
-  if (url.find(':') < url.find('/')) return std::string(url);
-  const std::size_t scheme = base.find("://");
-  const std::size_t root = scheme == std::string::npos ? 0 : std::min(base.find('/', scheme + 3), base.size());
-  if (url.starts_with('/')) return base.substr(0, root).append(url);
-  if (root != 0 && root == base.size()) base += '/';
-  base.erase(base.rfind('/') + 1);
-  while (url.starts_with("./") || url.starts_with("../")) {
-    if (url[1] == '.' && base.size() > root + 1) base.erase(base.rfind('/', base.size() - 2) + 1);
-    url.remove_prefix(url.find('/') + 1);
+/// Resolves a URL, and drops its fragment. `base` may be relative too.
+std::string resolveUrl(const std::string& base, Url reference) {
+  reference.fragment.reset();
+  std::string text = reference.text();
+  if (text.empty()) return base;
+  if (!reference.scheme.empty()) return text;
+  Url url = Url::parse(base);
+  if (!url.hasAuthority) url = {.path = base};  // a name such as urn:a:b has no root
+  url.query.reset();
+  std::string& path = url.path;
+  if (url.hasAuthority && path.empty()) path = "/";
+  path.erase(text.starts_with('/') ? 0 : path.rfind('/') + 1);
+  std::string_view rest = text;
+  while (rest.starts_with("./") || rest.starts_with("../")) {
+    if (rest[1] == '.' && path.size() > 1) path.erase(path.rfind('/', path.size() - 2) + 1);
+    rest.remove_prefix(rest.find('/') + 1);
   }
-  return base.append(url);
+  return url.text().append(rest);
 }
 
 /// Follows a JSON pointer in a URL's fragment.
@@ -128,18 +133,19 @@ class SchemaLinker {
 
  private:
   Status resolve(const JsonTree& ref, const std::string& base) {
-    const std::string name = ref.text.substr(0, ref.text.find('#'));
-    const std::string fragment = ref.text.substr(std::min(name.size() + 1, ref.text.size()));
-    const JsonTree* document = find(resolveUrl(base, name));
+    Url url = Url::parse(ref.text);
+    const std::string fragment = std::exchange(url.fragment, std::nullopt).value_or("");
+    const std::string name = url.text();
+    const JsonTree* document = find(resolveUrl(base, url));
     if (!document) document = find(name);
-    if (!document) document = find(resolveUrl("", name));
+    if (!document) document = find(resolveUrl("", url));
     if (!document && name.find("://") != std::string::npos) return {};  // other registries download it
     if (!document)
-      return malformedSchema(fmt::format("it has \"$ref\": {}, but no reference with that name", excerptOf(ref)));
+      return malformedSchema(formatted("it has \"$ref\": {}, but no reference with that name", excerptOf(ref)));
     const std::string* targetBase = bases_[document];
     const JsonTree* target =
         fragment.empty() || fragment[0] == '/' ? followPointer(document, fragment) : find(*targetBase + '#' + fragment);
-    if (!target) return malformedSchema(fmt::format("the target of \"$ref\": {} does not exist", excerptOf(ref)));
+    if (!target) return malformedSchema(formatted("the target of \"$ref\": {} does not exist", excerptOf(ref)));
     graph_.targets[&ref] = target;
     path_ = ref.text;
     return visit(*target, targetBase);  // it may be under an unknown keyword
@@ -157,9 +163,9 @@ class SchemaLinker {
       if (!id || id->type != JsonType::String || id->text.empty()) continue;
       if (!keyword.ends_with("id") || id->text[0] == '#') {
         named_[*base + (id->text[0] == '#' ? "" : "#") + id->text] = &schema;
-      } else if (const std::string url = resolveUrl(*base, id->text.substr(0, id->text.find('#'))); url != *base) {
+      } else if (const std::string url = resolveUrl(*base, Url::parse(id->text)); url != *base) {
         // If two documents have one id, each must still find its own definitions.
-        std::string uniqueUrl = find(url) ? fmt::format("{}?{}", url, named_.size()) : url;
+        std::string uniqueUrl = find(url) ? formatted("{}?{}", url, named_.size()) : url;
         const auto entry = named_.emplace(std::move(uniqueUrl), &schema).first;
         base = &entry->first;
       }
@@ -169,13 +175,12 @@ class SchemaLinker {
 
   Status visit(const JsonTree& schema, const std::string* base) {
     if (schema.type != JsonType::Object && schema.type != JsonType::Boolean)
-      return malformedSchema(fmt::format("{} must be an object, true or false, but is {}", path_, excerptOf(schema)));
+      return malformedSchema(formatted("{} must be an object, true or false, but is {}", path_, excerptOf(schema)));
     if (bases_.contains(&schema)) return {};
     base = identify(schema, base);
     bases_[&schema] = base;
-    if (base->size() > kMaxUrlSize) return malformedSchema(fmt::format("an id is longer than {} bytes", kMaxUrlSize));
-    if (named_.size() > kMaxNames)
-      return malformedSchema(fmt::format("it has more than {} ids and anchors", kMaxNames));
+    if (base->size() > kMaxUrlSize) return malformedSchema(formatted("an id is longer than {} bytes", kMaxUrlSize));
+    if (named_.size() > kMaxNames) return malformedSchema(formatted("it has more than {} ids and anchors", kMaxNames));
     const std::size_t pathSize = path_.size();
     for (const JsonTree& keyword : schema.items) {
       path_.erase(pathSize).append("/").append(keyword.key);
@@ -188,7 +193,7 @@ class SchemaLinker {
   Status visitKeyword(const JsonTree& value, const std::string* base) {
     const KeywordKind kind = kindOfKeyword(value.key);
     if (const char* wanted = malformed(kind, value))
-      return malformedSchema(fmt::format("{} must be {}, but is {}", path_, wanted, excerptOf(value)));
+      return malformedSchema(formatted("{} must be {}, but is {}", path_, wanted, excerptOf(value)));
     if (isSubschema(kind, value)) return visit(value, base);
     if (!hasSubschemas(kind)) return {};
     const std::size_t pathSize = path_.size();
@@ -215,7 +220,7 @@ Status JsonSchemaGraph::load(JsonTree schema, const std::vector<SchemaSource::Im
   documents.reserve(imports.size() + 1);  // the linker points to them
   for (const auto& [name, imported, origin, isUnused] : imports) {
     auto document = JsonTree::parse(imported, kMaxJsonSchemaDepth);
-    if (!document) return malformedSchema(fmt::format("reference '{}': {}", name, document.error().context()));
+    if (!document) return malformedSchema(formatted("reference '{}': {}", name, document.error().context()));
     documents.push_back(*std::move(document));
     KLAMM_TRY(linker.add(documents.back(), name));
   }

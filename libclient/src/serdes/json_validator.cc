@@ -3,7 +3,6 @@
 
 #include "serdes/json_validator.h"
 
-#include <fmt/format.h>
 #include <klamm/detail/json_path.h>
 
 #include <algorithm>
@@ -15,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "serdes/json_number.h"
 #include "serdes/json_pattern.h"
@@ -28,7 +28,7 @@ void appendIdentity(const JsonTree& value, std::string& out) {
   out += static_cast<char>(value.type);
   if (value.type == JsonType::Number) {
     const JsonNumber number = JsonNumber::of(value.text);
-    out += fmt::format("{} {}e{};", number.sign, number.digits, number.exponent);
+    out += formatted("{} {}e{};", number.sign, number.digits, number.exponent);
     return;
   }
   out.append(std::to_string(value.text.size() + value.items.size())).append(":").append(value.text);
@@ -355,7 +355,7 @@ int draftNamed(std::string_view url) {
                                                           {"/draft/2019-09", 2019}, {"/draft/2020-12", 2020}};
   if (url.ends_with('#')) url.remove_suffix(1);
   for (const auto& [path, draft] : kDrafts)
-    if (url.ends_with(fmt::format("://json-schema.org{}/schema", path))) return draft;
+    if (url.ends_with(formatted("://json-schema.org{}/schema", path))) return draft;
   return 0;
 }
 
@@ -364,7 +364,7 @@ bool appendPath(const JsonTree& from, const JsonTree* wanted, std::string& path)
   const std::size_t size = path.size();
   for (const JsonTree& item : from.items) {
     path +=
-        from.type == JsonType::Array ? fmt::format("[{}]", &item - from.items.data()) : detail::jsonPathStep(item.key);
+        from.type == JsonType::Array ? formatted("[{}]", &item - from.items.data()) : detail::jsonPathStep(item.key);
     if (appendPath(item, wanted, path)) return true;
     path.resize(size);
   }
@@ -405,19 +405,19 @@ class CompiledSchema {
     std::string path = "$";
     appendPath(*value, run.failure.value, path);
     const std::string cause = causeOf(run.failure);
-    return refuse(fmt::format("the value does not match its JSON schema at {}: {}", path, cause));
+    return refuse(formatted("the value does not match its JSON schema at {}: {}", path, cause));
   }
 
  private:
   static std::string causeOf(const Validation::Failure& failure) {
-    if (failure.missing) return fmt::format("it lacks the property '{}'", failure.missing->text);
+    if (failure.missing) return formatted("it lacks the property '{}'", failure.missing->text);
     if (const JsonTree* keyword = failure.rule->keyword)
-      return fmt::format("it violates {} {}", keyword->key, excerptOf(*keyword));
+      return formatted("it violates {} {}", keyword->key, excerptOf(*keyword));
     return "no value is allowed there";
   }
 
-  static tl::unexpected<Error> unusable(const JsonTree& keyword, std::string_view cause) {
-    return fail(ErrorCode::IllegalArgument, fmt::format("{} {}: {}", keyword.key, excerptOf(keyword), cause));
+  static std::unexpected<Error> unusable(const JsonTree& keyword, std::string_view cause) {
+    return fail(ErrorCode::IllegalArgument, formatted("{} {}: {}", keyword.key, excerptOf(keyword), cause));
   }
 
   void noteDrafts(const JsonTree& node, int draft) {
@@ -448,7 +448,7 @@ class CompiledSchema {
       // Refuse a keyword from another draft. This draft says to ignore it, but the schema's author expects an effect.
       if (draft < keyword->firstDraft || draft > keyword->lastDraft ||
           (draft == 2020 && member.key == "items" && member.type == JsonType::Array))
-        return unusable(member, fmt::format("it is not part of draft {}; name the right draft in $schema", draft));
+        return unusable(member, formatted("it is not part of draft {}; name the right draft in $schema", draft));
       Rule rule{.check = keyword->check, .types = keyword->types, .schema = &schema, .keyword = &member};
       KLAMM_TRY(prepareValue(rule));
       KLAMM_TRY(prepareSubschemas(rule));
@@ -542,8 +542,8 @@ Result<JsonValidator> jsonValidator(const SchemaSource& source) {
   if (const Status compiled = schema->compile(source); !compiled)
     return fail(
         ErrorCode::IllegalArgument,
-        fmt::format("cannot validate with the JSON schema: {}; json.fail.invalid.schema=false turns validation off",
-                    printableText(compiled.error().context())));
+        formatted("cannot validate with the JSON schema: {}; json.fail.invalid.schema=false turns validation off",
+                  printableText(compiled.error().context())));
   return [schema](std::string_view json) { return schema->validate(json); };
 }
 

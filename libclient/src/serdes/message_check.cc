@@ -1,11 +1,9 @@
 #include "serdes/message_check.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/read_text.h"
 
@@ -83,7 +81,7 @@ ProtoOutline::ProtoOutline(std::string_view text) {
       if ((has(0, "map") && has(1, "<")) || (token == "{" && (has(0, "group") || has(1, "group")) && words.size() > 3))
         ++scope.implicitInside;
       if (has(0, "package") && open.size() == 1 && otherBlocks == 0)
-        package_ = fmt::format("{}.", fmt::join(words.begin() + 1, words.end(), ""));
+        package_ = formatted("{}.", joinedWith(std::span(words).subspan(1), ""));
       if (token == "{") ++otherBlocks;
     }
     words.clear();
@@ -142,9 +140,9 @@ Status MessageCheck::takePath(Frame& frame) const {
   const std::string found = outline_.nameAt(path);
   if (!found.empty())
     return fail(ErrorCode::SchemaMismatch,
-                fmt::format("the record holds the message {}, not {}; if that is a former name, pass it to "
-                            "protobufDeserializer()",
-                            printableText(found), name_));
+                formatted("the record holds the message {}, not {}; if that is a former name, pass it to "
+                          "protobufDeserializer()",
+                          printableText(found), name_));
   if (outline_.isEmpty()) return fail(ErrorCode::SchemaMismatch, "the record's schema has no message " + name_);
   return fail(ErrorCode::SerializationFailed, "the record's Protobuf message indexes name no message of its schema");
 }

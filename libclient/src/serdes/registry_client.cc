@@ -1,11 +1,10 @@
 #include "serdes/registry_client.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "client/config/checked_config.h"
 #include "http/client.h"
@@ -24,11 +23,9 @@ constexpr std::int32_t kIdMargin = 32;
 
 std::string keyOf(const WriterRequest& request) {
   const WriterSettings& settings = request.settings;
-  std::string key = fmt::format("{} {} {} {} {} {}", static_cast<int>(settings.choice), static_cast<int>(settings.form),
-                                settings.id, settings.normalize, settings.strict, request.serialized);
-  const auto add = [&](std::string_view text, int number) {
-    key += fmt::format(" {}:{}{}", text.size(), text, number);
-  };
+  std::string key = formatted("{} {} {} {} {} {}", static_cast<int>(settings.choice), static_cast<int>(settings.form),
+                              settings.id, settings.normalize, settings.strict, request.serialized);
+  const auto add = [&](std::string_view text, int number) { key += formatted(" {}:{}{}", text.size(), text, number); };
   const auto addSchema = [&](std::string_view subject, const Schema& schema) {
     add(subject, static_cast<int>(schema.references.size()));
     add(schema.text, static_cast<int>(schema.type));
@@ -78,8 +75,8 @@ Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, Regi
   KLAMM_TRY_ASSIGN(const auto reasons, call.incompatibilities(request.subject, own, chosen.version));
   if (reasons.empty()) return {};
   return fail(ErrorCode::SerializationFailed,
-              fmt::format("the schema is incompatible with version {} of subject '{}': {}", chosen.version,
-                          request.subject, printableText(reasons.front())));
+              formatted("the schema is incompatible with version {} of subject '{}': {}", chosen.version,
+                        request.subject, printableText(reasons.front())));
 }
 
 /// Fails if the schema has a rule for writers. Klamm does not run Confluent's rules, and ignoring one could send a
@@ -87,8 +84,8 @@ Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, Regi
 Status refuseRules(const RegisteredSchema& chosen, const RegistryCall& call) {
   if (!call.rules().forWriters) return {};
   return fail(ErrorCode::SerializationFailed,
-              fmt::format("cannot write with schema id {}: it has the rule '{}', and Klamm does not run rules",
-                          chosen.id, *call.rules().forWriters));
+              formatted("cannot write with schema id {}: it has the rule '{}', and Klamm does not run rules", chosen.id,
+                        *call.rules().forWriters));
 }
 
 /// Returns true if the registry has neither granted nor refused the request.
@@ -101,7 +98,7 @@ Result<SchemaSource> sourceForWriting(const RegisteredSchema& stored, RegistryCa
   auto source = call.resolve(stored.schema, stored.subject);
   if (source || source.error().code() != ErrorCode::IllegalArgument) return source;
   return fail(ErrorCode::SerializationFailed,
-              fmt::format("cannot write with schema id {}: {}", stored.id, source.error().context()));
+              formatted("cannot write with schema id {}: {}", stored.id, source.error().context()));
 }
 
 Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& call) {
@@ -186,7 +183,7 @@ RegistryClient::RegistryClient(RegistrySettings settings, RegistryEnvironment en
 RegistryClient::SchemaResult RegistryClient::schemaOf(const SchemaId& id, std::string_view subject,
                                                       std::optional<TimePoint> receivedAt,
                                                       IsInterrupted isInterrupted) {
-  return lookUpShared({.key = fmt::format("{} {}", id.text(), id.guid ? "" : subject),
+  return lookUpShared({.key = formatted("{} {}", id.text(), id.guid ? "" : subject),
                        .writer = nullptr,
                        .id = id,
                        .subject = subject,

@@ -1,16 +1,16 @@
 #include "serdes/registry_rest.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/never_destroyed.h"
 #include "base/peer_text.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "json/json.h"
+#include "json/json_text.h"
 #include "security/oauth/oidc.h"
 
 namespace klamm::serdes {
@@ -106,18 +106,17 @@ Schema inContextOf(std::string_view subject, Schema schema) {
 }
 
 std::string bodyOf(const Schema& schema) {
-  std::string body = R"({"schema":)" + jsonString(withoutByteOrderMark(schema.text));
-  if (schema.type != SchemaType::Avro) body += fmt::format(R"(,"schemaType":"{}")", schemaTypeName(schema.type));
-  const char* separator = R"(,"references":[)";
-  for (const SchemaReference& reference : schema.references) {
-    body += fmt::format(R"({}{{"name":{},"subject":{},"version":{}}})", std::exchange(separator, ","),
-                        jsonString(reference.name), jsonString(reference.subject), reference.version);
-  }
-  return body + (schema.references.empty() ? "}" : "]}");
+  JsonText::Members body{{"schema", withoutByteOrderMark(schema.text)}};
+  if (schema.type != SchemaType::Avro) body.emplace_back("schemaType", schemaTypeName(schema.type));
+  std::vector<JsonText> references;
+  for (const SchemaReference& each : schema.references)
+    references.push_back(JsonText::object({{"name", each.name}, {"subject", each.subject}, {"version", each.version}}));
+  if (!references.empty()) body.emplace_back("references", JsonText::array(references));
+  return JsonText::object(body).text();
 }
 
 std::string versionPath(std::int32_t version) {
-  return version == kLatestVersion ? "/versions/latest" : fmt::format("/versions/{}", version);
+  return version == kLatestVersion ? "/versions/latest" : formatted("/versions/{}", version);
 }
 
 /// Converts an error of http/client.h. A wrong certificate or URL must not look like an outage, which callers wait out.
@@ -167,9 +166,9 @@ struct RegistryCall::Request {
   /// Returns a request for `folder`/`subject``rest`. The subject's name completes `action`.
   static Request about(std::string_view subject, std::string_view action, const char* method, std::string_view rest,
                        std::string body = {}, std::string_view folder = "/subjects") {
-    return {.action = fmt::format("{} subject '{}'", action, printableText(subject)),
+    return {.action = formatted("{} subject '{}'", action, printableText(subject)),
             .method = method,
-            .path = fmt::format("{}/{}{}", folder, urlEncoded(subject), rest),
+            .path = formatted("{}/{}{}", folder, urlEncoded(subject), rest),
             .body = std::move(body),
             .hasBadSubject = subject.empty() || subject == "." || subject == ".."};
   }
@@ -210,7 +209,7 @@ Status RegistryCall::send(const Request& request) {
   }
   if (!outcome_.error) return {};
   KLAMM_TRY(connection_.sleepUntil({}, isInterrupted_));
-  return fail(outcome_.error.code(), fmt::format("cannot {}: {}", request.action, outcome_.error.context()));
+  return fail(outcome_.error.code(), formatted("cannot {}: {}", request.action, outcome_.error.context()));
 }
 
 RegistryCall::Outcome RegistryCall::tryEachServer(const Request& request) {
@@ -262,7 +261,7 @@ RegistryCall::Outcome RegistryCall::classifyResponse(const Request& request, con
   const auto json = JsonTree::parse(response.body, kMaxDepth);
   if (status / 100 == 2) {
     if (json && request.accept(*json)) return {};
-    return {{ErrorCode::RegistryUnavailable, fmt::format("the response from {} is malformed", url)}, status};
+    return {{ErrorCode::RegistryUnavailable, formatted("the response from {} is malformed", url)}, status};
   }
   const int code = json ? asInt(member(*json, "error_code")).value_or(0) : 0;
   const std::string message = json ? asString(member(*json, "message")).value_or("") : "";
@@ -270,8 +269,8 @@ RegistryCall::Outcome RegistryCall::classifyResponse(const Request& request, con
     return !secret.empty() && message.find(secret) != std::string::npos;
   };
   const auto& secrets = connection_.settings().secrets;
-  std::string text = fmt::format("{} responded with status {}", url, status);
-  if (code != 0 && code != status) text += fmt::format(" and error code {}", code);
+  std::string text = formatted("{} responded with status {}", url, status);
+  if (code != 0 && code != status) text += formatted(" and error code {}", code);
   if (!message.empty() && !repeats(token) && std::none_of(secrets.begin(), secrets.end(), repeats))
     text += ": " + printableText(message, 2000);  // an incompatible schema has a list of reasons
 
@@ -290,7 +289,7 @@ RegistryCall::Outcome RegistryCall::classifyResponse(const Request& request, con
 }
 
 Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, std::string_view subject, bool serialized) {
-  std::string path = id.guid ? "/schemas/guids/" + uuidText(*id.guid) : fmt::format("/schemas/ids/{}", id.number);
+  std::string path = id.guid ? "/schemas/guids/" + uuidText(*id.guid) : formatted("/schemas/ids/{}", id.number);
   if (serialized) path += "?format=serialized";
   const bool hasSubject = !id.guid && !subject.empty();
   if (hasSubject) path += (serialized ? "&subject=" : "?subject=") + urlEncoded(subject);
@@ -303,7 +302,7 @@ Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, std::string_view
 
 Result<RegisteredSchema> RegistryCall::version(std::string_view subject, std::int32_t version, std::string_view query) {
   const std::string action =
-      version == kLatestVersion ? "fetch the latest version of" : fmt::format("fetch version {} of", version);
+      version == kLatestVersion ? "fetch the latest version of" : formatted("fetch version {} of", version);
   return fetch<RegisteredSchema>(Request::about(subject, action, "GET", versionPath(version).append(query)),
                                  [&](const JsonTree& json) { return asRegistered(json, subject); });
 }
@@ -372,7 +371,7 @@ Result<std::string> RegistryCall::compatibility(std::string_view subject) {
 }
 
 Result<std::string> RegistryCall::setCompatibility(std::string_view subject, std::string_view level) {
-  const std::string body = fmt::format(R"({{"compatibility":{}}})", jsonString(level));
+  const std::string body = JsonText::object({{"compatibility", level}}).text();
   return fetch<std::string>(
       subject.empty()
           ? Request{.action = "set the default compatibility", .method = "PUT", .path = "/config", .body = body}

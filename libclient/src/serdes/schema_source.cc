@@ -1,7 +1,5 @@
 #include "serdes/schema_source.h"
 
-#include <fmt/format.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "avro/avro.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 
 namespace klamm::serdes {
@@ -20,15 +19,13 @@ struct ReferenceResolver {
   static constexpr std::size_t kMaxImports = 1000;
   static constexpr std::size_t kMaxBytes = std::size_t{2} << 20U;  // parsing can take 50 times that
 
-  static tl::unexpected<Error> refuse(const SchemaReference& reference, std::string_view problem) {
-    return fail(ErrorCode::IllegalArgument,
-                fmt::format("the reference '{}' {}", printableText(reference.name), problem));
+  static std::unexpected<Error> refuse(const SchemaReference& reference, std::string_view problem) {
+    return fail(ErrorCode::IllegalArgument, formatted("the reference '{}' {}", printableText(reference.name), problem));
   }
 
   Result<Schema> fetch(const SchemaReference& reference) {
     KLAMM_TRY_ASSIGN(Schema schema, lookUp(reference));
-    if (schema.type != source.type)
-      return refuse(reference, fmt::format("has the type {}", schemaTypeName(schema.type)));
+    if (schema.type != source.type) return refuse(reference, formatted("has the type {}", schemaTypeName(schema.type)));
     bytes += reference.name.size() + schema.text.size();
     for (const SchemaReference& next : schema.references)
       bytes += sizeof(next) + next.name.size() + next.subject.size();
@@ -51,7 +48,7 @@ struct ReferenceResolver {
     KLAMM_TRY_ASSIGN(Schema schema, fetch(reference));
     for (const SchemaReference& next : schema.references) KLAMM_TRY(follow(next, depth + 1, isUnused));
     entry->second = true;
-    std::string origin = fmt::format("version {} of subject '{}'", reference.version, printableText(reference.subject));
+    std::string origin = formatted("version {} of subject '{}'", reference.version, printableText(reference.subject));
     source.imports.push_back(
         {.name = reference.name, .text = std::move(schema.text), .origin = std::move(origin), .isUnused = isUnused});
     return {};

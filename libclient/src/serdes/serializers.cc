@@ -1,12 +1,11 @@
 #include "serdes/serializers.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/read_text.h"
 #include "client/config/checked_config.h"
 #include "client/config/config_table.h"
@@ -20,7 +19,7 @@ using detail::ExpectedMessage;
 using detail::RegistryState;
 
 std::string wrongType(SchemaType found, SchemaType wanted) {
-  return fmt::format("has the type {}, not {}", schemaTypeName(found), schemaTypeName(wanted));
+  return formatted("has the type {}, not {}", schemaTypeName(found), schemaTypeName(wanted));
 }
 
 /// Chooses a schema the first time that it writes to a topic, and keeps that choice. With use.latest.version, the
@@ -90,7 +89,7 @@ class RegistrySerializer final : public detail::UntypedSerializer {
       const Error& error = thrown.error();
       writer->failure = {
           error.code() == ErrorCode::IllegalArgument ? ErrorCode::SerializationFailed : error.code(),
-          fmt::format("cannot write to topic '{}' with schema id {}: {}", topic, registered.id, error.context())};
+          formatted("cannot write to topic '{}' with schema id {}: {}", topic, registered.id, error.context())};
       writer->expiresAt = client_->connection().now() + Millis(1000);
     }
     return writer;
@@ -175,14 +174,13 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
         plan->failure = {ErrorCode::SerializationFailed, name + " " + wrongType(writer->source.type, type_)};
       else if (writer->readRule)  // ignoring it could pass off an encrypted field as the value
         throwError({ErrorCode::RegistryAccessFailed,
-                    fmt::format("it has the rule '{}', and Klamm does not run rules", *writer->readRule)});
+                    formatted("it has the rule '{}', and Klamm does not run rules", *writer->readRule)});
       else if (type_ == SchemaType::Protobuf)
         plan->message.emplace(writer->source, expected_);
       else if (forWriter_)
         plan->read = forWriter_(writer->source);
     } catch (const KafkaException& thrown) {  // not the record's fault, so it must not be skipped
-      plan->failure = {ErrorCode::RegistryAccessFailed,
-                       fmt::format("cannot use {}: {}", name, thrown.error().context())};
+      plan->failure = {ErrorCode::RegistryAccessFailed, formatted("cannot use {}: {}", name, thrown.error().context())};
     }
     return plan;
   }

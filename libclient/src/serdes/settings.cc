@@ -1,7 +1,5 @@
 #include "serdes/settings.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <initializer_list>
@@ -9,8 +7,10 @@
 
 #include "base/config_providers.h"
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "client/config/config_table.h"
 #include "client/config/serdes_keys.h"
 #include "security/jaas_config.h"
@@ -21,8 +21,8 @@ namespace {
 using client::kRegistryPrefix;
 
 template <class... Args>
-auto badSetting(fmt::format_string<Args...> format, Args&&... args) {
-  return fail(ErrorCode::InvalidClientConfig, fmt::format(format, std::forward<Args>(args)...));
+auto badSetting(std::format_string<Args...> format, Args&&... args) {
+  return fail(ErrorCode::InvalidClientConfig, formatted(format, std::forward<Args>(args)...));
 }
 
 bool startsWithAny(std::string_view text, std::initializer_list<std::string_view> starts) {
@@ -55,7 +55,7 @@ struct SettingsReader {
     for (const auto& [javaName, shortName] : classes) {
       if (value == lowerCase(javaName) || value == shortName) return index;
       if (index > 0) known += ", ";
-      known += fmt::format("{} ({})", shortName, javaName);
+      known += formatted("{} ({})", shortName, javaName);
       ++index;
     }
     return badSetting("{}={} is invalid: the value must be one of {}", name,
@@ -101,11 +101,11 @@ Status checkKeys(const Config& config) {
     problems.take(checkFixedKey(name, value), isFixed);
     if (isFixed || client::findConfig(name) != nullptr || isRegistryTlsKey(name)) continue;
     const std::string_view nearest = nearestKey(name, known);
-    const std::string hint = nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest);
+    const std::string hint = nearest.empty() ? "" : formatted("; did you mean {}?", nearest);
     if (startsWithAny(name, {kRegistryPrefix, "basic.auth.", "bearer.auth.", "proxy.host", "proxy.port",
                              "rule.executors", "rule.actions", "context.name.strategy", "use.latest.", "use.schema.",
                              "skip.known.types", "reference.subject.", "key.schema.id.", "value.schema.id."}))
-      problems.add(fmt::format("the schema registry client does not support {}{}", name, hint));
+      problems.add(formatted("the schema registry client does not support {}{}", name, hint));
     else if (!hint.empty())
       client::logOf(config).warn("unknown configuration key {} is ignored{}", name, hint);
   }
@@ -113,17 +113,13 @@ Status checkKeys(const Config& config) {
 }
 
 /// Removes "user:password@" from a URL and returns it decoded.
-Result<std::string> takeUserInfo(std::string& url, std::string_view key) {
-  const auto invalid = [&] { return badSetting("{} must have the form http://host:port or https://host:port", key); };
-  if (!startsWithAny(lowerCase(url), {"http://", "https://"})) return invalid();
-  const std::size_t host = url.find("//") + 2;
-  std::string userInfo;
-  if (const std::size_t at = url.rfind('@'); at != std::string::npos) {  // the last, since passwords may not be encoded
-    userInfo = urlDecoded(url.substr(host, at - host));
-    url.erase(host, at + 1 - host);
-  }
-  if (url.size() == host || url[host] == '/' || url.find_first_of(" #") != std::string::npos) return invalid();
-  return userInfo;
+Result<std::string> takeUserInfo(std::string& text, std::string_view key) {
+  Url url = Url::parse(text, Url::Password::Raw);
+  const std::string userInfo = std::exchange(url.userInfo, std::nullopt).value_or("");
+  text = url.text();
+  if (!url.isHttp() || url.fragment || text.contains(' '))
+    return badSetting("{} must have the form http://host:port or https://host:port", key);
+  return urlDecoded(userInfo);
 }
 
 /// Returns "user:password", or an empty string.
@@ -172,7 +168,7 @@ Status readOAuth(const SettingsReader& keys, HttpRequest request, RegistrySettin
 
 Status addServer(const SettingsReader& keys, HttpRequest server, RegistrySettings& settings) {
   KLAMM_TRY_ASSIGN(const std::string inUrl, takeUserInfo(server.url, "schema.registry.url"));
-  if (server.url.find('?') != std::string::npos) return badSetting("schema.registry.url must not have a query");
+  if (Url::parse(server.url).query) return badSetting("schema.registry.url must not have a query");
   while (server.url.ends_with('/')) server.url.pop_back();
   KLAMM_TRY_ASSIGN(const std::string basic, basicCredentials(keys, inUrl));
   const std::string token = keys.text("bearer.auth.token");
@@ -285,7 +281,7 @@ Result<std::string> WriterSettings::subject(std::string_view topic, std::string_
   if (strategy == SubjectStrategy::TopicName) return topicSubject(topic, role);
   if (recordName.empty())
     return badSetting("{}.subject.name.strategy needs a schema with a name, or a JSON schema with a title", part);
-  return strategy == SubjectStrategy::RecordName ? std::string(recordName) : fmt::format("{}-{}", topic, recordName);
+  return strategy == SubjectStrategy::RecordName ? std::string(recordName) : formatted("{}-{}", topic, recordName);
 }
 
 }  // namespace klamm::serdes

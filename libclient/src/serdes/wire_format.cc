@@ -1,11 +1,10 @@
 #include "serdes/wire_format.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/bytes.h"
 #include "base/encoding.h"
+#include "base/format.h"
 
 namespace klamm::serdes {
 namespace {
@@ -20,7 +19,7 @@ bool startsWithId(BytesView bytes) {
 
 }  // namespace
 
-std::string SchemaId::text() const { return guid ? "GUID " + uuidText(*guid) : fmt::format("id {}", number); }
+std::string SchemaId::text() const { return guid ? "GUID " + uuidText(*guid) : formatted("id {}", number); }
 
 SchemaId Frame::id() const noexcept {
   if (idBytes.size() == kIdSize) return {loadBigEndian<std::int32_t>(idBytes.data() + 1)};

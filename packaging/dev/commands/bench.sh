@@ -28,11 +28,11 @@ case " $* " in
     printf '\nOther benchmarks:\n'
     list_long_forms bench
     exit ;;
-  *" --report "*)
-    install_packages plots ;;
+  *" --report "*) ;;
   *)
-    install_packages kafka confluent franz namespaces plots
+    install_packages kafka confluent franz namespaces
     build release programs bench_clients
-    fetch kafka confluent franz || say "a peer could not be fetched: it will be skipped" ;;
+    for peer in kafka confluent franz; do fetch $peer || say "could not fetch the peer $peer"; done ;;
 esac
-exec "$(PATH=/usr/bin:$PATH command -v python3)" tests/bench/bench.py "$@"  # Debian's Python, for its matplotlib
+provide plots
+exec build/peers/plots/bin/python3 tests/bench/bench.py "$@"

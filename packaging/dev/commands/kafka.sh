@@ -20,5 +20,5 @@ TEXT
 
 show_help_if_asked "${1:-}"  # a tool has its own help
 select_toolchain
-install_packages kafka
+install_packages jre
 exec python3 -m klammtest.kafka "$@"

@@ -28,7 +28,7 @@ make_release() {
 test_release() {
   [ -f build/artifacts/SHA256SUMS ] || die "build/artifacts has no release; run ./dev release first"
   packaging/dist/test.sh build/artifacts
-  provide build gcc pytest openssl
+  provide build pytest openssl
   python3 tests/package/test_dist.py sources build/artifacts
 }
 

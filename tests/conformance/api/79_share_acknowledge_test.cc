@@ -1,7 +1,6 @@
 // ShareAcknowledge, key 79.
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "conformance/api/share_groups.h"
 #include "support/fixtures/record_batches.h"
 
@@ -92,7 +91,7 @@ class DeadLetters : public ShareGroups {
     return text.substr(text.find(' ') + 1);
   }
   std::string headers(int deliveries, const std::string& message) const {
-    return fmt::format(
+    return formatted(
         " [{0}topic={1}] [{0}partition=0] [{0}offset=3] [{0}group={2}] [{0}delivery.count={3}] [{0}message={4}]",
         "__dlq.errors.", topic_, group_, deliveries, message);
   }

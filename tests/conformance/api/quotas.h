@@ -1,14 +1,13 @@
 #pragma once
 // Fixture for the quota tests. They share a broker with other tests, so each uses its own names and sets no default.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "conformance/api/topics.h"
 #include "protocol/48_describe_client_quotas.h"
 #include "protocol/49_alter_client_quotas.h"
@@ -51,7 +50,7 @@ class Quotas : public Topics {
         parts[part.entityType] = part.entityName == name_ ? "NAME" : part.entityName.value_or("<default>");
       std::string entity;
       for (const auto& [type, name] : parts) entity += type + "=" + name + " ";
-      for (const auto& value : entry.values) lines.push_back(entity + fmt::format("{}={}", value.key, value.value));
+      for (const auto& value : entry.values) lines.push_back(entity + formatted("{}={}", value.key, value.value));
     }
     std::sort(lines.begin(), lines.end());
     return lines;

@@ -1,8 +1,7 @@
 #include "conformance/golden/batches.h"
 
-#include <fmt/format.h>
-
 #include "base/bytes.h"
+#include "base/format.h"
 #include "record/batch_builder.h"
 #include "record/validate.h"
 #include "support/fixtures/hex.h"
@@ -118,7 +117,7 @@ std::string buildingOf(const BatchPair& pair, const Buffer& payload, std::vector
     const auto ours = build(pair, codec);
     if (!ours) return "cannot be built: " + ours.error().message();
     if (codec == CompressionType::None && pair.expected["codec"] == "none" && *ours != pair.bytes) {
-      return fmt::format("is built as\n  {}\ninstead of\n  {}", toHex(*ours), toHex(pair.bytes));
+      return formatted("is built as\n  {}\ninstead of\n  {}", toHex(*ours), toHex(pair.bytes));
     }
     Buffer ourPayload;
     auto description = describe(*ours, ourPayload);
@@ -149,9 +148,9 @@ std::string prefixThatPasses(const Buffer& bytes) {
   for (std::size_t size = 0; size < bytes.size();
        size += size < kEveryPrefix || size + kEveryPrefix > bytes.size() ? 1 : 97) {
     const auto batch = RecordBatchView::parse(bytes.slice(0, size));
-    if (batch) return fmt::format("passes for whole with {} of {} bytes", size, bytes.size());
+    if (batch) return formatted("passes for whole with {} of {} bytes", size, bytes.size());
     if (batch.error().code() != ErrorCode::CorruptMessage)
-      return fmt::format("refuses {} bytes with {}", size, batch.error().message());
+      return formatted("refuses {} bytes with {}", size, batch.error().message());
   }
   return {};
 }
@@ -167,9 +166,9 @@ std::string cutThatPasses(const Buffer& bytes) {
     updateCrc(cut);
     Buffer records;
     const auto read = describe(Buffer::adopt(std::move(cut)), records);
-    if (read) return fmt::format("reads well with {} of the {} bytes of its records", left, payload);
+    if (read) return formatted("reads well with {} of the {} bytes of its records", left, payload);
     if (read.error().code() != ErrorCode::CorruptMessage)
-      return fmt::format("refuses a cut at {} with {}", left, read.error().message());
+      return formatted("refuses a cut at {} with {}", left, read.error().message());
   }
   return {};
 }
@@ -192,8 +191,7 @@ std::string differenceOf(const BatchPair& pair, std::vector<OwnBatch>& made) {
   Buffer payload;
   const auto read = describe(pair.bytes, payload);
   if (!read) return "does not read: " + read.error().message();
-  if (*read != pair.expected)
-    return fmt::format("reads as\n  {}\ninstead of\n  {}", read->dump(), pair.expected.dump());
+  if (*read != pair.expected) return formatted("reads as\n  {}\ninstead of\n  {}", read->dump(), pair.expected.dump());
   std::string difference = prefixThatPasses(pair.bytes);
   if (difference.empty()) difference = cutThatPasses(pair.bytes);
   if (difference.empty() && !pair.timestamps.empty())

@@ -5,15 +5,13 @@
 //
 // The input comes from java/AssignorRows.java.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <iostream>
 #include <set>
 #include <sstream>
 #include <tuple>
 
+#include "base/format.h"
 #include "conformance/golden/columns.h"
 #include "consumer/assignors/built_in.h"
 
@@ -163,8 +161,8 @@ std::string compare(const Group& group, const Columns& columns) {
   const Score a = group.scoreOf(ours);
   const Score b = group.scoreOf(kafka);
   if (a > b)
-    return fmt::format("WORSE: Kafka scores {}, Klamm {}", std::tie(b.squares, b.remote, b.moved),
-                       std::tie(a.squares, a.remote, a.moved));
+    return formatted("WORSE: Kafka scores {}, Klamm {}", std::tie(b.squares, b.remote, b.moved),
+                     std::tie(a.squares, a.remote, a.moved));
   std::string moves = "the same moves";
   if (a.moved != b.moved) moves = a.moved < b.moved ? "fewer moves" : "more moves";
   if (a.squares < b.squares) return "better balance, " + moves;
@@ -191,13 +189,13 @@ int main() {
     } else if (columns[0] == "member") {
       group.addMember(columns);
     } else if (const std::string verdict = compare(group, columns); verdict.starts_with("WORSE")) {
-      std::cout << fmt::format("group {}, {}: {}\n", groups, columns[1], verdict);
+      std::cout << formatted("group {}, {}: {}\n", groups, columns[1], verdict);
       ++differences;
     } else {
       ++table[columns[1] + ": " + verdict];
     }
   }
-  for (const auto& [verdict, count] : table) std::cout << fmt::format("{:6} {}\n", count, verdict);
+  for (const auto& [verdict, count] : table) std::cout << formatted("{:6} {}\n", count, verdict);
   if (!ended) std::cout << "the last line is missing, or does not count the groups before it\n";
   std::cout << groups << " groups, " << differences << " results differ\n";
   return ended && differences == 0 ? 0 : 1;

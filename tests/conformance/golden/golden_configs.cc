@@ -6,7 +6,6 @@
 //
 // The input comes from java/ConfigRows.java. test_configs.py decides whether a difference is intended.
 
-#include <fmt/format.h>
 #include <klamm/config.h>
 
 #include <iostream>
@@ -14,6 +13,7 @@
 #include <optional>
 #include <set>
 
+#include "base/format.h"
 #include "base/properties.h"
 #include "client/config/checked_config.h"
 #include "client/config/config_table.h"
@@ -147,7 +147,7 @@ class Comparison {
   }
 
   void compare(const char* what, const std::string& kafka, const std::string& klamm) {
-    if (kafka != klamm) difference(label_, fmt::format("{}: Kafka {}, Klamm {}", what, kafka, klamm));
+    if (kafka != klamm) difference(label_, formatted("{}: Kafka {}, Klamm {}", what, kafka, klamm));
   }
   void difference(const std::string& label, const std::string& text) {
     ++differences_;

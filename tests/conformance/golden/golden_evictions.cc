@@ -4,12 +4,10 @@
 //
 // The input comes from java/EvictionRows.java.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <iostream>
 #include <optional>
 
+#include "base/format.h"
 #include "conformance/golden/columns.h"
 #include "replica/fetch_session.h"
 
@@ -45,7 +43,7 @@ class Sequence {
       if (sessions_.begin(probe, /*usesTopicIds=*/false, now).error == ErrorCode::InvalidFetchSessionEpoch)
         numbers.push_back(i);
     }
-    return fmt::format("{}", fmt::join(numbers, " "));
+    return joinedWith(numbers, " ");
   }
 
  private:
@@ -104,7 +102,7 @@ int main() {
     } else if (sequence) {
       const std::string ours = run(*sequence, columns);
       if (ours == columns.back()) continue;
-      std::cout << fmt::format("sequence {}, '{}': Kafka keeps {}, Klamm {}\n", sequences, line, columns.back(), ours);
+      std::cout << formatted("sequence {}, '{}': Kafka keeps {}, Klamm {}\n", sequences, line, columns.back(), ours);
       ++differences;
       sequence.reset();
     }

@@ -1,7 +1,6 @@
 #include "conformance/golden/pairs.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "conformance/golden/json_message.h"
 #include "protocol/frame.h"
 #include "protocol/stored_record.h"
@@ -17,7 +16,7 @@ using protocol::test::encodeAny;
 using protocol::test::joined;
 
 std::string unlike(std::string_view what, BytesView ours, BytesView kafkas) {
-  return fmt::format("{}\n  {}\ninstead of\n  {}", what, toHex(ours), toHex(kafkas));
+  return formatted("{}\n  {}\ninstead of\n  {}", what, toHex(ours), toHex(kafkas));
 }
 
 bool isTyped(ErrorCode code) { return code == ErrorCode::InvalidRequest || code == ErrorCode::MalformedResponse; }
@@ -27,8 +26,8 @@ std::string prefixThatPasses(const MessageInfo& info, std::int16_t version, cons
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     AnyMessage message(info);
     const auto read = decodeInto(message.get(), bytes.slice(0, size), version);
-    if (read) return fmt::format("decodes {} of its {} bytes", size, bytes.size());
-    if (!isTyped(read.error().code())) return fmt::format("refuses {} bytes with {}", size, read.error().message());
+    if (read) return formatted("decodes {} of its {} bytes", size, bytes.size());
+    if (!isTyped(read.error().code())) return formatted("refuses {} bytes with {}", size, read.error().message());
   }
   return {};
 }
@@ -37,12 +36,12 @@ std::string prefixThatPasses(const MessageInfo& info, std::int16_t version, cons
 std::string decodingOf(const Pair& pair, AnyMessage& message) {
   const auto read = decodeInto(message.get(), pair.body, pair.version);
   if (!read) return "does not decode: " + read.error().message();
-  if (*read != pair.body.size()) return fmt::format("leaves {} bytes", pair.body.size() - *read);
+  if (*read != pair.body.size()) return formatted("leaves {} bytes", pair.body.size() - *read);
   const auto again = encodeAny(std::as_const(message).get(), pair.version);
   if (!again) return "does not encode: " + again.error().message();
   if (*again != pair.body) return unlike("encodes to", *again, pair.body);
   const std::string printed = toJson(std::as_const(message).get(), pair.version);
-  if (printed != pair.printed) return fmt::format("prints\n  {}\ninstead of\n  {}", printed, pair.printed);
+  if (printed != pair.printed) return formatted("prints\n  {}\ninstead of\n  {}", printed, pair.printed);
   return {};
 }
 
@@ -175,8 +174,8 @@ std::string differenceOf(const Pair& pair, const MessageInfo& info) {
 void Completeness::sawApi(const std::vector<std::string>& columns) {
   Declaration& api = apis_[std::stoi(columns.at(1))];
   api.name = columns.at(2);
-  api.facts = fmt::format("versions {}-{}, unstable {}, request headers {}, response headers {}", columns.at(3),
-                          columns.at(4), columns.at(5), columns.at(6), columns.at(7));
+  api.facts = formatted("versions {}-{}, unstable {}, request headers {}, response headers {}", columns.at(3),
+                        columns.at(4), columns.at(5), columns.at(6), columns.at(7));
 }
 
 void Completeness::sawClass(const std::vector<std::string>& columns) {
@@ -189,7 +188,7 @@ void Completeness::needPairs(const std::string& javaClass, Versions versions, st
     const auto found = seen_.find({javaClass, version});
     for (int seed = 0; seed < seeds_; ++seed) {
       if (found != seen_.end() && found->second.contains(seed)) continue;
-      faults.push_back(fmt::format("{} v{}: the pair of seed {} is missing", javaClass, version, seed));
+      faults.push_back(formatted("{} v{}: the pair of seed {} is missing", javaClass, version, seed));
     }
   }
 }
@@ -198,20 +197,20 @@ std::vector<std::string> Completeness::faults() const {
   std::vector<std::string> faults;
   std::set<std::string> ours;
   for (const ApiInfo& api : allApis()) {
-    const std::string facts = fmt::format(
-        "versions {}-{}, unstable {}, request headers {}, response headers {}", api.versions.first, api.versions.last,
-        api.latestVersionUnstable, headerVersions(api, /*request=*/true), headerVersions(api, /*request=*/false));
+    const std::string facts = formatted("versions {}-{}, unstable {}, request headers {}, response headers {}",
+                                        api.versions.first, api.versions.last, api.latestVersionUnstable,
+                                        headerVersions(api, /*request=*/true), headerVersions(api, /*request=*/false));
     const auto kafkas = apis_.find(static_cast<int>(api.key));
     if (kafkas == apis_.end())
-      faults.push_back(fmt::format("{}: Kafka has no such API", api.name));
+      faults.push_back(formatted("{}: Kafka has no such API", api.name));
     else if (kafkas->second.facts != facts)
-      faults.push_back(fmt::format("{}: {}, Kafka has {}", api.name, facts, kafkas->second.facts));
+      faults.push_back(formatted("{}: {}, Kafka has {}", api.name, facts, kafkas->second.facts));
     needPairs(javaClassOf(*api.request), api.versions, faults);
     needPairs(javaClassOf(*api.response), api.versions, faults);
   }
   for (const auto& [key, api] : apis_) {
     if (findApi(static_cast<std::int16_t>(key)) == nullptr)
-      faults.push_back(fmt::format("{} ({}) is not in the schema", api.name, key));
+      faults.push_back(formatted("{} ({}) is not in the schema", api.name, key));
   }
   for (const MessageInfo* info : allMessages()) {
     if (info->kind == MessageKind::Request || info->kind == MessageKind::Response) continue;

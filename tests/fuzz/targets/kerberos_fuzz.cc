@@ -5,12 +5,11 @@
 //
 // Encrypted parts are edited before the encryption, as a peer with the session's key could do.
 
+#include "base/format.h"
 #include "fuzz/targets/fuzz.h"
 #include "security/login/client_mechanisms.h"
 
 #ifdef KLAMM_HAS_GSSAPI
-
-#include <fmt/format.h>
 
 #include <ctime>
 #include <initializer_list>
@@ -246,7 +245,7 @@ std::string ticketCache(const std::string& ticket) {
 class Realm {
  public:
   Realm() {
-    const std::string settings = fmt::format(
+    const std::string settings = formatted(
         "[libdefaults]\ndefault_realm = {0}\ndns_lookup_kdc = false\ndns_canonicalize_hostname = false\n"
         "qualify_shortname = \"\"\n[domain_realm]\nlocalhost = {0}\n",
         kRealm);
@@ -298,8 +297,8 @@ class Realm {
 
   [[nodiscard]] bool useOurClient(const Edits& edit) const {
     const std::string jaas =
-        fmt::format(R"(Krb5LoginModule required useTicketCache=true serviceName=kafka ticketCache="{}";)",
-                    folder_.write("tickets", ticketCache(forger_->ticket(Edits(Input({}))))));
+        formatted(R"(Krb5LoginModule required useTicketCache=true serviceName=kafka ticketCache="{}";)",
+                  folder_.write("tickets", ticketCache(forger_->ticket(Edits(Input({}))))));
     const auto lookUp = [&](std::string_view key) {
       return key == "sasl.jaas.config" ? std::optional(jaas) : std::nullopt;
     };

@@ -2,7 +2,6 @@
 // encodes the input's lines as a token's header, claims and signature, because a fuzzer rarely finds valid base64. Each
 // token goes to both of a listener's validators, and so to cjose. A real signature lets the claims reach their checks.
 
-#include <fmt/format.h>
 #include <openssl/core_names.h>
 #include <openssl/rsa.h>
 
@@ -11,6 +10,7 @@
 #include "authentication/key_set.h"
 #include "authentication/oauth.h"
 #include "base/encoding.h"
+#include "base/format.h"
 #include "fuzz/targets/fuzz.h"
 #include "fuzz/targets/scratch_folder.h"
 #include "net/tls/openssl.h"
@@ -73,10 +73,10 @@ class Listeners {
     std::string modulus(kRsaBytes, '\0');
     BN_bn2binpad(number, bytesOf(modulus), kRsaBytes);
     BN_free(number);
-    return fmt::format(R"({{"keys": [{{"kty": "RSA", "kid": "k", "e": "AQAB", "n": "{}"}},
+    return formatted(R"({{"keys": [{{"kty": "RSA", "kid": "k", "e": "AQAB", "n": "{}"}},
         {{"kty": "EC", "kid": "k", "crv": "P-256", "x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",
          "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}}]}})",
-                       toBase64Url(modulus));
+                     toBase64Url(modulus));
   }
 
   [[nodiscard]] std::unique_ptr<security::ServerMechanism> listen(

@@ -343,10 +343,10 @@ TEST_F(OnAsio, APollEndsAtItsTimeoutOrWithTheErrorOfABlockingPoll) {
   producer.send(recordOf("first")).get();
   run(read(1));
   const auto begun = std::chrono::steady_clock::now();
-  for (const Millis timeout : {0ms, 20ms, 50ms, -1ms}) asyncPoll(*consumer, timeout, noting());
+  for (const std::chrono::microseconds timeout : {0ms, 20ms, 50ms, -1ms}) asyncPoll(*consumer, timeout, noting());
   run();
   EXPECT_GE(std::chrono::steady_clock::now() - begun, 50ms);
-  EXPECT_EQ(std::exchange(outcomes, {}), (Values{"ok", "ILLEGAL_ARGUMENT", "ok", "ok"}));
+  EXPECT_EQ(std::exchange(outcomes, {}), (Values{"ok", "ok", "ok", "ok"}));
   asyncPoll(*consumer, noting());
   context.restart();
   context.poll();

@@ -71,9 +71,7 @@ class OpenTelemetry : public testing::Test {
   }
 
   Producer<Text, Text> producer(const otel::Options& options) {
-    ProducerOptions<Text, Text> traced;  // GCC 12 crashes on designated initializers in the return statement
-    traced.interceptors = {otel::sendSpans<Text, Text>(options)};
-    return {broker_.clientConfig(), traced};
+    return {broker_.clientConfig(), {.interceptors = {otel::sendSpans<Text, Text>(options)}}};
   }
 
   void sendUntraced(const HeaderList& headers) {

@@ -1,12 +1,12 @@
 // Where a consumer without auto.offset.reset starts: at the end only if its group is new.
 
-#include <fmt/format.h>
 #include <klamm/transform.h>
 
 #include <set>
 #include <stop_token>
 #include <thread>
 
+#include "base/format.h"
 #include "base/murmur2.h"
 #include "integration/clients/client_test.h"
 
@@ -185,24 +185,25 @@ TEST_F(StartPositions, ATopicThatWasMissingIsReadFromItsBeginning) {
 }
 
 TEST_F(StartPositions, APatternReadsATopicThatAppears) {
-  readsATopicThatAppears(member(), [](TextConsumer& consumer, std::string regex) { consumer.subscribePattern(regex); });
+  readsATopicThatAppears(member(),
+                         [](TextConsumer& consumer, const std::string& regex) { consumer.subscribePattern(regex); });
 }
 
 TEST_F(StartPositions, TheBrokersPatternReadsATopicThatAppears) {
   if (isBefore("4.0")) GTEST_SKIP();
-  readsATopicThatAppears(member({{"group.protocol", "consumer"}}), [](TextConsumer& consumer, std::string regex) {
-    consumer.subscribe(SubscriptionPattern{regex});
-  });
+  readsATopicThatAppears(
+      member({{"group.protocol", "consumer"}}),
+      [](TextConsumer& consumer, const std::string& regex) { consumer.subscribe(SubscriptionPattern{regex}); });
 }
 
 TEST_F(StartPositions, APatternReadsATopicCreatedWhileItWasStopped) {
   readsATopicCreatedWhileStopped(
-      [](TextConsumer& consumer, std::string old) { consumer.subscribePattern(old + ".*"); });
+      [](TextConsumer& consumer, const std::string& old) { consumer.subscribePattern(old + ".*"); });
 }
 
 TEST_F(StartPositions, AGroupReadsAListedTopicCreatedWhileItWasStopped) {
   readsATopicCreatedWhileStopped(
-      [](TextConsumer& consumer, std::string old) { consumer.subscribe({old, old + "-new"}); });
+      [](TextConsumer& consumer, const std::string& old) { consumer.subscribe({old, old + "-new"}); });
 }
 
 TEST_F(StartPositions, ATopicThatIsAddedToTheSubscriptionIsNotReplayed) {
@@ -241,7 +242,7 @@ TEST_F(StartPositions, AnOldGroupDoesNotReplayWhatAnExpiredCommitHasCovered) {
   producer.send({.topic = topic, .partition = 1, .timestamp = now - 8 * day, .value = "handled"}).get();
   producer.send({.topic = topic, .partition = 1, .timestamp = now, .value = "waiting"}).get();
   const std::string subscription = topic + ',';
-  const std::string note = fmt::format("klamm:2,{},{}", toPositive(murmur2(asBytes(subscription))), now - 30 * day);
+  const std::string note = formatted("klamm:2,{},{}", toPositive(murmur2(asBytes(subscription))), now - 30 * day);
   commit({{{topic, 0}, {.offset = 0, .metadata = note}}});
 
   TextConsumer consumer(manualMember());

@@ -15,7 +15,6 @@ struct Number final : Deserializer<int> {
   }
 };
 
-/// GCC 12 crashes on braced options in a member's initializer.
 Consumer<std::string, int> numberConsumer(const Config& config) {
   return Consumer<std::string, int>(config, {.valueDeserializer = std::make_shared<Number>()});
 }

@@ -1,5 +1,5 @@
 # A project that knows nothing of Klamm's tree and uses what is installed.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(downstream LANGUAGES CXX)
 find_package(klamm REQUIRED COMPONENTS client serdes broker registry)
 find_package(GTest REQUIRED)

@@ -1,6 +1,6 @@
 # A project that includes Klamm's sources with add_subdirectory, or with FetchContent if FETCH is on. Its tests use the broker
 # if KLAMM_BUILD_BROKER is on. With KLAMM_INSTALL, it exports a library that links Klamm.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(outside LANGUAGES CXX)
 option(FETCH "By FetchContent" OFF)
 if(FETCH)

@@ -16,6 +16,7 @@ KLAMM_ENV=system  # the ARM64 libraries are Debian's
 select_toolchain
 read -ra libraries <<<"$(debian_packages build | tr ' ' '\n' | grep -e '-dev$' | grep -v ^python | tr '\n' ' ')"
 install_packages build qemu
+packaging/conda/create arm64 linux-aarch64
 python3 packaging/cross/prepare.py arm64 "${libraries[@]}"
 if [ $# -gt 0 ]; then
   export CTEST_PARALLEL_LEVEL=${CTEST_PARALLEL_LEVEL:-$(count_processors)}  # emulated tests compute more than they wait

@@ -4,10 +4,10 @@
 
 usage() {
   cat <<'TEXT'
-usage: ./dev stress package.toolchains.macos [TARGET...]
+usage: ./dev stress package.toolchains.macos
 
-Links the libraries, the broker, the tools and these CMake targets for macOS 14,
-and inspects the results. It runs none of them.
+Links the libraries, the broker and the tools for macOS 26, and inspects the
+results. It runs none of them.
 TEXT
 }
 
@@ -16,10 +16,10 @@ select_toolchain
 max_failures=0
 toolchain=macos
 packaging/conda/create macos-tools
-CONDA_OVERRIDE_OSX=14.0 packaging/conda/create macos osx-arm64
-CONDA_OVERRIDE_OSX=14.0 packaging/conda/create macos-libcxx osx-arm64
+packaging/conda/create macos-linker
+CONDA_OVERRIDE_OSX=26.0 packaging/conda/create macos osx-arm64
 unset CONDA_PREFIX PREFIX PKG_CONFIG_PATH  # pkg-config would find libraries for Linux there
 export PATH=$PWD/build/env/macos-tools/bin:$PATH
 python3 packaging/cross/prepare.py macos
-build macos installed klamm-python klamm-demo "$@"
+build macos installed klamm-python klamm-demo
 python3 tests/package/check_macos.py build/macos

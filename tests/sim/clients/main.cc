@@ -1,14 +1,12 @@
 // klamm-sim-clients: the clients under simulation, for a range of seeds.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <fstream>
 #include <functional>
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "sim/clients/workload/context.h"
 #include "sim/clients/workload/describe.h"
 #include "sim/clients/workload/run.h"
@@ -56,14 +54,14 @@ void explain(const Runner& runner, std::uint64_t seed, const std::string& violat
   });
   printTrace(without(plan, dropped), runner.events);
   if (dropped.empty()) return;
-  printLine(fmt::format("    to repeat this smaller plan: {} --drop {}", runner.repeatCommand(seed),
-                        fmt::join(dropped, ",")));
+  printLine(klamm::formatted("    to repeat this smaller plan: {} --drop {}", runner.repeatCommand(seed),
+                             klamm::joinedWith(dropped, ",")));
 }
 
 int traceSeed(const Runner& runner, const Arguments& arguments) {
   const std::uint64_t seed = runner.seeds.first;
   const std::string violation = printTrace(arguments.reduce(drawPlan(runner, seed)), runner.events);
-  printLine(fmt::format("seed {}: {}", seed, violation.empty() ? "good" : violation));
+  printLine(klamm::formatted("seed {}: {}", seed, violation.empty() ? "good" : violation));
   return violation.empty() ? 0 : 1;
 }
 
@@ -81,7 +79,7 @@ int checkDeterminism(const Runner& runner, const Arguments& arguments) {
     hash = hash * 31 + fingerprint;
     ++hashed;
   });
-  printLine(fmt::format("{}: hash of the {} traces without compression: {:016x}", runner.name, hashed, hash));
+  printLine(klamm::formatted("{}: hash of the {} traces without compression: {:016x}", runner.name, hashed, hash));
   return status;
 }
 

@@ -220,8 +220,8 @@ TEST_P(PassingRefusal, IsForgottenOnceItEnds) {
 
 std::string rowName(const ::testing::TestParamInfo<RefusalCase>& info) {
   const RefusalCase& row = info.param;
-  return fmt::format("{}_{}_{}", kKindNames[static_cast<int>(row.kind)], protocol::apiInfo(row.api).name,
-                     errorName(row.error));
+  return formatted("{}_{}_{}", kKindNames[static_cast<int>(row.kind)], protocol::apiInfo(row.api).name,
+                   errorName(row.error));
 }
 
 INSTANTIATE_TEST_SUITE_P(Table, PassingRefusal, ::testing::ValuesIn(allRows()), rowName);

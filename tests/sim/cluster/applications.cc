@@ -66,7 +66,7 @@ class Applications::Member final : public RebalanceListener {
       config.set("group.protocol", "consumer").set("group.remote.assignor", cluster_.onceIn(3) ? "range" : "uniform");
     else
       config.set("session.timeout.ms", "6000").set("heartbeat.interval.ms", "1000");
-    return config.set("client.rack", fmt::format("rack{}", 1 + cluster_.below(cluster_.brokers())));
+    return config.set("client.rack", formatted("rack{}", 1 + cluster_.below(cluster_.brokers())));
   }
 
   void take(std::int32_t partition, std::int64_t offset, const std::string& value) {
@@ -89,7 +89,7 @@ class Applications::Member final : public RebalanceListener {
     for (const auto& [partition, next] : next_) {
       if (next <= owner_.progress(partition).committed) continue;
       ++owner_.commits_;
-      offsets[{kTopic, partition}] = {.offset = next, .metadata = fmt::format("<{}:{}>", owner_.commits_, next)};
+      offsets[{kTopic, partition}] = {.offset = next, .metadata = formatted("<{}:{}>", owner_.commits_, next)};
     }
     if (offsets.empty()) return;
     consumer_.commitSync(offsets, 1s);
@@ -99,7 +99,7 @@ class Applications::Member final : public RebalanceListener {
   /// Returns where the commit is in the offsets topic. After retries it may be there several times.
   std::int64_t noteCommitted(std::int32_t partition, const OffsetAndMetadata& offset) {
     const auto records = owner_.invariants_.history(kOffsets).find(offset.metadata);
-    if (records.empty() || !offset.metadata.ends_with(fmt::format(":{}>", offset.offset))) {
+    if (records.empty() || !offset.metadata.ends_with(formatted(":{}>", offset.offset))) {
       cluster_.reportViolation("a committed offset is not replicated", "{}: {}", name_, offset.metadata);
       return -1;
     }
@@ -133,7 +133,7 @@ void Applications::start() {
     startThread([this, member] {
       while (!isDone()) {
         if (protocol_ != Protocol::Eager) machine_.sleep(Millis(cluster_.below(1500)));  // so that partitions move
-        Member(*this, fmt::format("consumer{}", member)).run();
+        Member(*this, formatted("consumer{}", member)).run();
       }
     });
   }

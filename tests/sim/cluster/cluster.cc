@@ -102,11 +102,11 @@ BrokerConfig Cluster::configOf(std::int32_t id) const {
   BrokerConfig::Entries entries = options_.config;
   entries.emplace_back("node.id", std::to_string(id));
   entries.emplace_back("log.dirs", options_.hasSecondDirectory ? "/data,/more" : "/data");
-  entries.emplace_back("broker.rack", fmt::format("rack{}", id));
+  entries.emplace_back("broker.rack", formatted("rack{}", id));
   const char* brokerRoles = isVoter(id) ? "broker,controller" : "broker";
   entries.emplace_back("process.roles", id > options_.brokers ? "controller" : brokerRoles);
   entries.emplace_back("controller.quorum.voters",
-                       fmt::format("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
+                       formatted("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
   return BrokerConfig::make(entries).value();
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "node/node.h"
 #include "replica/replica_manager.h"
 #include "sim/core/network.h"
@@ -94,8 +95,8 @@ class Cluster {
   }
   /// Reports a violation and its details.
   template <class... Args>
-  void reportViolation(const char* invariant, fmt::format_string<Args...> format, Args&&... args) {
-    trace.reportViolation(invariant, fmt::format(format, std::forward<Args>(args)...));
+  void reportViolation(const char* invariant, std::format_string<Args...> format, Args&&... args) {
+    trace.reportViolation(invariant, formatted(format, std::forward<Args>(args)...));
   }
 
   void pass(Duration time) { scheduler.pass(time); }

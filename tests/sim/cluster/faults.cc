@@ -1,7 +1,5 @@
 #include "sim/cluster/faults.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
 #include "sim/cluster/compacted_topic.h"

@@ -34,7 +34,7 @@ void JobQueue::start() {
   startThread([this] {
     produce();
     for (int worker = 1 + cluster_.below(3); worker > 0; --worker)
-      startThread([this, worker] { work(fmt::format("worker{}", worker)); });
+      startThread([this, worker] { work(formatted("worker{}", worker)); });
   });
 }
 

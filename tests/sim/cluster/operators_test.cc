@@ -146,7 +146,7 @@ TEST_F(OperatorOfCombinedNodes, TheLastNodeLeadsAfterEveryOrderOfCleanStops) {
   createTopic({1, 2, 3});
   Ids order{1, 2, 3};
   do {
-    SCOPED_TRACE(fmt::format("{}", order));
+    SCOPED_TRACE(formatted("{}", order));
     stop(order[0]);
     cluster.pass(3s);
     stop(order[1]);

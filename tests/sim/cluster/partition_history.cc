@@ -1,7 +1,5 @@
 #include "sim/cluster/partition_history.h"
 
-#include <fmt/ranges.h>
-
 #include <array>
 
 namespace klamm::cluster_sim {

@@ -1,7 +1,5 @@
 #include "sim/cluster/requests.h"
 
-#include <fmt/ranges.h>
-
 namespace klamm::cluster_sim {
 namespace {
 

@@ -1,12 +1,13 @@
 #pragma once
 // Fixture for tests that run a fixed sequence of events on complete nodes, in virtual time.
 
-#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <deque>
 
+#include "base/format.h"
 #include "controller/quorum_controller.h"
 #include "replication/peer_client.h"
 #include "sim/cluster/invariants.h"
@@ -77,7 +78,7 @@ class Schedule : public testing::Test {
   }
   ~Schedule() override {
     EXPECT_EQ(cluster.trace.report.violation, "");
-    if (HasFailure()) fmt::print("{}\n", fmt::join(events, "\n"));
+    if (HasFailure()) std::puts(joinedWith(events, "\n").c_str());
   }
 
   static Settings withShortTimeouts(Settings settings) {
@@ -99,10 +100,10 @@ class Schedule : public testing::Test {
   /// Returns the partition's committed state on the active controller.
   broker::image::PartitionImage state() { return *controller().image->partition("orders", 0); }
   void awaitIsr(const Ids& isr) {
-    await(fmt::format("the ISR is {}", isr), [&] { return state().isr == isr; });
+    await(formatted("the ISR is {}", isr), [&] { return state().isr == isr; });
   }
   void awaitLeader(std::int32_t id) {
-    await(fmt::format("{} leads", id), [&] {
+    await(formatted("{} leads", id), [&] {
       return cluster.serves(id) && replica(id).isLeader() && replica(id).leaderEpoch() == state().leaderEpoch;
     });
   }

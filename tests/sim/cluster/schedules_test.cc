@@ -129,7 +129,7 @@ TEST_F(Schedule, TruncationWhenEachReplicaHasItsOwnEpoch) {
     stop(1);
     cluster.start(id);
     awaitLeader(id);
-    produce(id, fmt::format("only {}", id));
+    produce(id, formatted("only {}", id));
   }
   stop(2);
   cluster.start(1);
@@ -364,7 +364,7 @@ TEST_P(ScheduleWithLostSegment, TheReplicaRefetchesTheSegmentBeforeJoiningTheIsr
                                                   [](const auto&) {});
   cluster.pass(200ms);
   cluster.kill(2);
-  const auto segment = [](int offset) { return fmt::format("/data/orders-0/{:020}.log", offset); };
+  const auto segment = [](int offset) { return formatted("/data/orders-0/{:020}.log", offset); };
   ASSERT_TRUE(cluster.disk(2).exists(segment(2)).value());
   ASSERT_TRUE(cluster.disk(2).remove(segment(GetParam())));
   const std::string kept[] = {segment(0),       segment(1), segment(2), "/data/orders-0/partition.metadata",

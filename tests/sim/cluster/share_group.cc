@@ -17,7 +17,7 @@ constexpr const char* kShareGroup = "workers";
 constexpr const char* kDeadLetterTopic = "dlq.orders";
 
 [[nodiscard]] std::string valueAt(const Position& position) {
-  return fmt::format("{}:{}", position.first, position.second);
+  return formatted("{}:{}", position.first, position.second);
 }
 
 }  // namespace
@@ -149,7 +149,7 @@ void ShareGroup::start() {
   startThread([this] { produce(); });
   for (int member = 2 + cluster_.below(2); member > 0; --member) {
     startThread([this, member] {
-      while (!isDone_) Member(*this, fmt::format("worker{}", member)).run();
+      while (!isDone_) Member(*this, formatted("worker{}", member)).run();
     });
   }
 }

@@ -107,7 +107,7 @@ class ShareSchedule : public Schedule {
   /// Fetches until the session has acquired `last`.
   Offsets fetchUpTo(Session& session, std::int64_t last) {
     std::set<std::int64_t> offsets;
-    await(fmt::format("offset {} is delivered", last), [&] {
+    await(formatted("offset {} is delivered", last), [&] {
       for (const std::int64_t offset : fetch(session)) offsets.insert(offset);
       return offsets.contains(last);
     });
@@ -323,7 +323,7 @@ TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
   constexpr int kJobs = 40;
   configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
   configureGroup("errors.deadletterqueue.copy.record.enable", "true");
-  const auto valueOf = [](int job) { return fmt::format("{:10000}", job); };
+  const auto valueOf = [](int job) { return formatted("{:10000}", job); };
   record::BatchBuilder builder;
   for (int job = 0; job < kJobs; ++job) {
     // Letters with and without a key go into separate batches.
@@ -373,10 +373,10 @@ class LargeOriginals : public ShareSchedule {
     cluster.node(3)->context().replicas.append(kOrders, batch, {}, [](const auto&) {});
   }
 
-  static std::string valueOf(int job) { return fmt::format("job {:02}", job); }
+  static std::string valueOf(int job) { return formatted("job {:02}", job); }
   /// Adds a group, and returns a session that holds all jobs.
   Session& addGroup(const std::string& deadLetterTopic) {
-    const std::string group = fmt::format("group-{}", sessions.size());
+    const std::string group = formatted("group-{}", sessions.size());
     configure(32, group, "share.auto.offset.reset", "earliest");
     configure(32, group, "errors.deadletterqueue.topic.name", deadLetterTopic);
     configure(32, group, "errors.deadletterqueue.copy.record.enable", "true");
@@ -448,7 +448,7 @@ TEST_F(ShareSchedule, SessionsOfOneFetchDoNotAllStartAtTheSamePartition) {
   std::set<std::int32_t> served;
   for (int member = 0; member < 10; ++member) {
     await("the group is reset", [&] { return callCoordinator(reset).errorCode == ErrorCode::None; });
-    Session session(cluster, 3, fmt::format("member-{}", member));
+    Session session(cluster, 3, formatted("member-{}", member));
     protocol::ShareFetchRequest request{.groupId = kGroup,
                                         .memberId = session.member,
                                         .maxWaitMs = 1000,

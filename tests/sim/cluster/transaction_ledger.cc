@@ -9,7 +9,7 @@ std::int64_t TransactionLedger::begin(std::int32_t writer) {
 
 std::string TransactionLedger::addRecord(std::int64_t number) {
   const auto index = at(number).records++;
-  return fmt::format("{}/{}", number, index);
+  return formatted("{}/{}", number, index);
 }
 
 void TransactionLedger::onRead(std::int64_t offset, const std::string& value) {

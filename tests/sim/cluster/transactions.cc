@@ -45,7 +45,7 @@ class Transactions::Writer {
         cluster_(owner.cluster_),
         ledger_(owner.ledger_),
         index_(index),
-        name_(fmt::format("writer{}", index)) {}
+        name_(formatted("writer{}", index)) {}
 
   void run() {
     while (!owner_.isFinishing_) {
@@ -70,7 +70,7 @@ class Transactions::Writer {
       cluster_.trace.logEvent("{}: {}", name_, failure.what());
       const ErrorCode code = failure.error().code();
       if (code != ErrorCode::TransactionAbortable && code != ErrorCode::ProducerFenced)
-        cluster_.trace.reportViolation(fmt::format("a transactional producer fails with {}", errorName(code)));
+        cluster_.trace.reportViolation(formatted("a transactional producer fails with {}", errorName(code)));
       return failure.error();
     }
   }
@@ -189,7 +189,7 @@ class Transactions::Reader {
     config.set("auto.offset.reset", "earliest");  // read_committed is the default
     config.set("group.id", kGroup).set("enable.auto.commit", "false");
     config.set("max.partition.fetch.bytes", cluster_.onceIn(2) ? "200" : "1048576");
-    return config.set("client.rack", fmt::format("rack{}", 1 + cluster_.below(cluster_.brokers())));
+    return config.set("client.rack", formatted("rack{}", 1 + cluster_.below(cluster_.brokers())));
   }
 
   void poll() {

@@ -347,10 +347,9 @@ class CleanedCoordinator : public TransactionSchedule {
           send(groupCoordinator, protocol::DescribeGroupsRequest{{name}}, /*version=*/5)().groups.at(0);
       const auto txn =
           send(coordinator, protocol::DescribeTransactionsRequest{{name}}, /*version=*/0)().transactionStates.at(0);
-      lines.push_back(fmt::format("{}: {} group, offset {}{}, transaction '{}'", name, described.groupState,
-                                  fetchOffset(/*requireStable=*/false).committedOffset,
-                                  fetchOffset().errorCode == ErrorCode::None ? "" : " (unstable)",
-                                  txn.transactionState));
+      lines.push_back(formatted("{}: {} group, offset {}{}, transaction '{}'", name, described.groupState,
+                                fetchOffset(/*requireStable=*/false).committedOffset,
+                                fetchOffset().errorCode == ErrorCode::None ? "" : " (unstable)", txn.transactionState));
     }
     return lines;
   }

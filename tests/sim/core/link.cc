@@ -21,13 +21,13 @@ void Link::pass(TimePoint when, std::function<void()> arrive) {
 }
 
 void Link::setDelay(Duration minimum, Duration maximum) {
-  logEvent(fmt::format("is {} ms away", std::chrono::duration_cast<Millis>(maximum).count()));
+  logEvent(formatted("is {} ms away", std::chrono::duration_cast<Millis>(maximum).count()));
   minimum_ = minimum;
   maximum_ = maximum;
 }
 
 void Link::setBandwidth(std::size_t bytesPerSecond) {
-  logEvent(bytesPerSecond == kUnlimited ? "is fast again" : fmt::format("carries {} bytes a second", bytesPerSecond));
+  logEvent(bytesPerSecond == kUnlimited ? "is fast again" : formatted("carries {} bytes a second", bytesPerSecond));
   bandwidth_ = bytesPerSecond;
 }
 
@@ -53,7 +53,7 @@ void Link::failHandshakes(ErrorCode code) {
     logEvent("accepts handshakes again");
     return;
   }
-  logEvent(fmt::format("fails handshakes with {}", errorName(code)));
+  logEvent(formatted("fails handshakes with {}", errorName(code)));
   resetAll("Connection reset by peer");
 }
 

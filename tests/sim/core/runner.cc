@@ -1,10 +1,10 @@
 #include "sim/core/runner.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <map>
+
+#include "base/format.h"
 
 namespace klamm::sim {
 namespace {
@@ -30,7 +30,7 @@ static_assert(std::size(kCountNames) == kCounts);
 std::string describeCounts(const Totals& totals) {
   std::string text;
   for (std::size_t i = 0; i < kCounts; ++i) {
-    if (totals.counts[i] != 0) text += fmt::format(", {} {}", totals.counts[i].load(), kCountNames[i]);
+    if (totals.counts[i] != 0) text += formatted(", {} {}", totals.counts[i].load(), kCountNames[i]);
   }
   return text;
 }
@@ -39,7 +39,7 @@ std::string describeCounts(const Totals& totals) {
 std::string differenceOfRuns(const Simulate& run, std::uint64_t seed, std::uint64_t& fingerprint) {
   const auto record = [&](std::vector<std::string>& events) {
     const auto keep = [&](Duration at, const std::string& event) {
-      events.push_back(fmt::format("{} ns: {}", at.count(), event));
+      events.push_back(formatted("{} ns: {}", at.count(), event));
     };
     const Report report = run(seed, keep);
     events.emplace_back("(the end)");
@@ -50,7 +50,7 @@ std::string differenceOfRuns(const Simulate& run, std::uint64_t seed, std::uint6
   const bool isAlike = record(second) == fingerprint;
   if (first == second) return isAlike ? "" : "two runs differ: bytes or the order of threads";
   const auto [inFirst, inSecond] = std::mismatch(first.begin(), first.end(), second.begin(), second.end());
-  return fmt::format("two runs differ: event {}: {} | {}", inFirst - first.begin(), *inFirst, *inSecond);
+  return formatted("two runs differ: event {}: {} | {}", inFirst - first.begin(), *inFirst, *inSecond);
 }
 
 }  // namespace
@@ -77,7 +77,7 @@ Runner::Summary Runner::runSeeds() const {
   const Simulate run = runDrawn(workloads);
   Search range{.run = run, .first = seeds.first, .seeds = seeds.runs, .atMost = timeLimit, .processes = seeds.jobs};
   range.onFailure = [&](std::uint64_t seed, const std::string& violation) {
-    printLine(fmt::format("seed {}: {}\n    to repeat it: {}", seed, violation, repeatCommand(seed)));
+    printLine(formatted("seed {}: {}\n    to repeat it: {}", seed, violation, repeatCommand(seed)));
     std::vector<std::uint64_t>& failed = seedsByViolation[violation];
     failed.push_back(seed);
     if (failed.size() == 1 && explain) explain(seed, violation);
@@ -87,13 +87,13 @@ Runner::Summary Runner::runSeeds() const {
   };
   range.onProgress = [&](const Totals& totals) {
     const std::chrono::duration<double> taken = std::chrono::steady_clock::now() - begun;
-    printLine(fmt::format("[{}/{}] {:.0f} seeds a minute{}", totals.runs.load(), seeds.runs,
-                          60 * static_cast<double>(totals.runs) / taken.count(), describeCounts(totals)));
+    printLine(formatted("[{}/{}] {:.0f} seeds a minute{}", totals.runs.load(), seeds.runs,
+                        60 * static_cast<double>(totals.runs) / taken.count(), describeCounts(totals)));
   };
   const std::uint64_t next = search(range);
   for (const auto& [violation, failed] : seedsByViolation)
-    printLine(fmt::format("{} times: {} (seed {})", failed.size(), violation, failed.front()));
-  printLine(fmt::format("{}: seeds {} to {}: {} failures", name, seeds.first, next - 1, failures));
+    printLine(formatted("{} times: {} (seed {})", failed.size(), violation, failed.front()));
+  printLine(formatted("{}: seeds {} to {}: {} failures", name, seeds.first, next - 1, failures));
   return {.nextSeed = next, .exitStatus = failures == 0 ? 0 : 1};
 }
 
@@ -106,15 +106,15 @@ int Runner::checkDeterminism(const std::function<void(std::uint64_t seed, std::u
     const std::string difference = runInSubprocess(compare).violation;
     if (onRun) onRun(seed, *fingerprint);
     if (difference.empty()) continue;
-    printLine(fmt::format("seed {}: {}\n    to repeat it: {} --twice", seed, difference, repeatCommand(seed)));
+    printLine(formatted("seed {}: {}\n    to repeat it: {} --twice", seed, difference, repeatCommand(seed)));
     ++different;
   }
-  printLine(fmt::format("{}: {} seeds, twice each: {} differ", name, seeds.runs, different));
+  printLine(formatted("{}: {} seeds, twice each: {} differ", name, seeds.runs, different));
   return different == 0 ? 0 : 1;
 }
 
 std::string Runner::repeatCommand(std::uint64_t seed) const {
-  return fmt::format("./dev stress {} --runs 1 --workload {} --seed {}", name, workloadOf(seed), seed);
+  return formatted("./dev stress {} --runs 1 --workload {} --seed {}", name, workloadOf(seed), seed);
 }
 
 }  // namespace klamm::sim

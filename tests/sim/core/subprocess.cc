@@ -1,9 +1,10 @@
 #include "sim/core/subprocess.h"
 
-#include <fmt/format.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "base/format.h"
 #ifdef __linux__
 #include <sys/prctl.h>
 #endif
@@ -22,7 +23,7 @@ constexpr char kViolation = '!';
 
 void runAndReport(const std::function<Report(Trace::Listener)>& run, bool printsEvents, std::FILE* out) {
   const auto write = [out](char kind, const std::string& text) {
-    fmt::print(out, "{}{}\n", kind, text);
+    std::fputs(formatted("{}{}\n", kind, text).c_str(), out);
     std::fflush(out);  // the next step may crash
   };
   Trace::Listener listener;
@@ -51,10 +52,10 @@ void limitTime() {
 }
 
 std::string violationOfStatus(int status) {
-  if (!WIFSIGNALED(status)) return fmt::format("the process ends: status {}", WEXITSTATUS(status));
+  if (!WIFSIGNALED(status)) return formatted("the process ends: status {}", WEXITSTATUS(status));
   if (WTERMSIG(status) == SIGPROF) return "a thread does not give way";
   if (WTERMSIG(status) == SIGALRM) return "the process hangs";
-  return fmt::format("the process ends: {}", ::strsignal(WTERMSIG(status)));
+  return formatted("the process ends: {}", ::strsignal(WTERMSIG(status)));
 }
 
 void* mapShared(std::size_t bytes) {

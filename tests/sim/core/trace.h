@@ -1,8 +1,6 @@
 #pragma once
 // Records a run: its first violation, its counters and a fingerprint, and its events as text if there is a listener.
 
-#include <fmt/format.h>
-
 #include <array>
 #include <cstdint>
 #include <deque>
@@ -13,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/format.h"
 #include "sim/core/memory.h"
 
 namespace klamm::sim {
@@ -63,10 +62,10 @@ class Trace {
   void mix(BytesView bytes) noexcept { mix(std::uint64_t{crc32c(bytes)}); }
 
   template <class... Args>
-  void logEvent(fmt::format_string<Args...> format, Args&&... args) {
+  void logEvent(std::format_string<Args...> format, Args&&... args) {
     if (!listener_ || !isGood()) return;
     const Memory::NoFailureScope noFailures;
-    listener_(clock_.coarseNow() - start_, fmt::format(format, std::forward<Args>(args)...));
+    listener_(clock_.coarseNow() - start_, formatted(format, std::forward<Args>(args)...));
   }
   /// Keeps only the first violation.
   void reportViolation(std::string_view invariant, std::string_view details = {}) {
@@ -87,7 +86,7 @@ class Trace {
 
 /// Formats an event as a line of a printed trace.
 [[nodiscard]] inline std::string eventLine(Duration sinceStart, const std::string& event) {
-  return fmt::format("{:9.4f}  {}", std::chrono::duration<double>(sinceStart).count(), event);
+  return formatted("{:9.4f}  {}", std::chrono::duration<double>(sinceStart).count(), event);
 }
 
 /// Returns a listener that keeps the latest events as lines.

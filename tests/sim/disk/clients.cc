@@ -1,9 +1,8 @@
 #include "sim/disk/clients.h"
 
-#include <fmt/format.h>
-
 #include <iterator>
 
+#include "base/format.h"
 #include "coordinator/group_coordinator.h"
 #include "replica/replica_manager.h"
 
@@ -19,7 +18,7 @@ constexpr const char* kGroups[] = {"readers", "auditors"};
 
 void Clients::createTopic(Random& random) {
   ExpectedBroker& expected = context_.expected;
-  const std::string name = fmt::format("t{}", random.below(4));
+  const std::string name = formatted("t{}", random.below(4));
   const auto partitions = 1 + static_cast<std::int32_t>(random.below(3));
   if (expected.topics.contains(name) || expected.requested.contains(name)) return;
   context_.trace.logEvent("topic {} with {} partitions is created", name, partitions);
@@ -128,8 +127,8 @@ bool Clients::produceOne(const Target& target, Random& random, bool idempotent) 
   if (result.duplicate || result.offset != partition.log.end()) {
     context_.trace.reportViolation(
         "records get the next offsets",
-        fmt::format("batch {} gets offset {} of {}{}; due was {}", batch.number, result.offset,
-                    target.name().toString(), result.duplicate ? ", as a duplicate" : "", partition.log.end()));
+        formatted("batch {} gets offset {} of {}{}; due was {}", batch.number, result.offset, target.name().toString(),
+                  result.duplicate ? ", as a duplicate" : "", partition.log.end()));
     return false;
   }
   partition.log.acknowledged(result.offset, batch);
@@ -168,8 +167,8 @@ void Clients::retry(Random& random) {
   }
   if (result.error || !result.duplicate || result.offset != offset) {
     context_.trace.reportViolation("a batch that is sent twice is stored once",
-                                   fmt::format("that of offset {} in {} gets offset {}: {}", offset,
-                                               target.name().toString(), result.offset, result.error.message()));
+                                   formatted("that of offset {} in {} gets offset {}: {}", offset,
+                                             target.name().toString(), result.offset, result.error.message()));
   }
 }
 
@@ -273,7 +272,7 @@ void Clients::compareOffsets(const std::string& group) {
       const ExpectedOffsets::Key key{group, context_.expected.topics.at(topic.name).id, partition.partitionIndex};
       if (const auto mismatch = context_.expected.offsets.compare(key, partition.committedOffset))
         context_.trace.reportViolation("committed offsets are kept",
-                                       fmt::format("group {} {} of topic {}", group, *mismatch, topic.name));
+                                       formatted("group {} {} of topic {}", group, *mismatch, topic.name));
     }
   }
 }
@@ -304,8 +303,8 @@ void Clients::compareLog(const Target& target, Random& random) {
   }
   if (found->offset != log.offsetFor(timestamp)) {
     context_.trace.reportViolation("records are found by their time",
-                                   fmt::format("the first of {} that is not older than {} is at offset {}, not at {}",
-                                               name, timestamp, log.offsetFor(timestamp), found->offset));
+                                   formatted("the first of {} that is not older than {} is at offset {}, not at {}",
+                                             name, timestamp, log.offsetFor(timestamp), found->offset));
   }
 }
 

@@ -1,9 +1,9 @@
 #include "sim/disk/compacted_topic.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
+
+#include "base/format.h"
 
 namespace klamm::disk_sim {
 namespace {
@@ -124,8 +124,7 @@ void CompactedTopic::compare() {
     return;
   }
   if (const auto violation = check(*records, *log))
-    context_.trace.reportViolation(violation->invariant,
-                                   fmt::format("offset {} of {}", violation->offset, log->name()));
+    context_.trace.reportViolation(violation->invariant, formatted("offset {} of {}", violation->offset, log->name()));
 }
 
 void CompactedTopic::expectIdle() {
@@ -134,9 +133,9 @@ void CompactedTopic::expectIdle() {
   // With a small map, a long log needs many passes.
   if (!context_.broker.await([&] { return !log->dirtySection(context_.broker.wallMillis()).isDue; }, Millis(300'000)))
     context_.trace.reportViolation("the cleaner catches up",
-                                   fmt::format("dirty from offset {}", log->firstDirtyOffset()));
+                                   formatted("dirty from offset {}", log->firstDirtyOffset()));
   if (log->config().deletes && log->logStartOffset() < log->logEndOffset())
-    context_.trace.reportViolation("old records expire", fmt::format("the log starts at {}", log->logStartOffset()));
+    context_.trace.reportViolation("old records expire", formatted("the log starts at {}", log->logStartOffset()));
   for (const std::string& name : context_.disk.names(log->directory()))
     if (name.ends_with(".cleaned") || name.ends_with(".swap"))
       context_.trace.reportViolation("the cleaner leaves no files", name);

@@ -1,7 +1,6 @@
 #include "sim/disk/expected_broker.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "sim/records/compacted_topic_writer.h"
 
 namespace klamm::disk_sim {
@@ -18,7 +17,7 @@ void ExpectedBroker::powerLost(const std::map<std::string, std::int64_t>& recove
   };
   for (auto& [name, topic] : topics) {
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-      topic.partitions[i].log.powerLost(pointOf(fmt::format("{}-{}", name, i)));
+      topic.partitions[i].log.powerLost(pointOf(formatted("{}-{}", name, i)));
       topic.partitions[i].producer = {};  // its last batches may be gone
     }
   }
@@ -34,7 +33,7 @@ std::optional<std::string> ExpectedBroker::compareTopics(const broker::image::Cl
       continue;
     }
     if (!requested.contains(topic->name) && !uncertain.contains(topic->name))
-      return fmt::format("topic {} is there, though it was deleted or never created", topic->name);
+      return formatted("topic {} is there, though it was deleted or never created", topic->name);
     topics[topic->name] = {.id = topic->id, .partitions = std::vector<ExpectedPartition>(topic->partitions.size())};
   }
   for (auto topic = topics.begin(); topic != topics.end();) {
@@ -42,7 +41,7 @@ std::optional<std::string> ExpectedBroker::compareTopics(const broker::image::Cl
       ++topic;
       continue;
     }
-    if (!topic->second.mayBeGone) return fmt::format("topic {} is gone", topic->first);
+    if (!topic->second.mayBeGone) return formatted("topic {} is gone", topic->first);
     topic = topics.erase(topic);
   }
   requested.clear();

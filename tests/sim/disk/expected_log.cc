@@ -1,16 +1,15 @@
 #include "sim/disk/expected_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "record/batch_builder.h"
 
 namespace klamm::disk_sim {
 namespace {
 
 std::string valueOf(const SentBatch& batch, std::int32_t record) {
-  std::string value = fmt::format("batch {} record {} ", batch.number, record);
+  std::string value = formatted("batch {} record {} ", batch.number, record);
   value.append(static_cast<std::size_t>(batch.padding), static_cast<char>('a' + batch.number % 26));
   return value;
 }
@@ -80,15 +79,15 @@ std::optional<std::string> ExpectedLog::compareEnds(const ReadLog& read) const {
   // Losing whole leading segments looks like a deletion, so the broker keeps the rest.
   const bool hasLostFront = minEnd_ && *minEnd_ <= latestStart_;
   if (read.start > latestStart_ && !hasLostFront)
-    return fmt::format("begins at offset {}, though only the records below {} were deleted", read.start, latestStart_);
+    return formatted("begins at offset {}, though only the records below {} were deleted", read.start, latestStart_);
   if (read.start < start_ && !restarted_)
-    return fmt::format("begins at offset {} again, though the records below {} were deleted", read.start, start_);
+    return formatted("begins at offset {} again, though the records below {} were deleted", read.start, start_);
   // The log also need not reach the recovery point if all records below it were deleted.
   const std::int64_t least = minEnd_.value_or(end_);
   if (read.end < least && !hasLostFront)
-    return fmt::format("ends at offset {}; acknowledged{} are the records below {}", read.end,
-                       minEnd_ ? " and below the recovery point on the disk" : "", least);
-  if (read.end > end_ && !restarted_) return fmt::format("ends at offset {}, not at {}", read.end, end_);
+    return formatted("ends at offset {}; acknowledged{} are the records below {}", read.end,
+                     minEnd_ ? " and below the recovery point on the disk" : "", least);
+  if (read.end > end_ && !restarted_) return formatted("ends at offset {}, not at {}", read.end, end_);
   return std::nullopt;
 }
 
@@ -106,21 +105,21 @@ std::optional<std::string> ExpectedLog::compareBatches(const ReadLog& read) {
     if (expected == batches_.end() && base == end_) {
       const auto found =
           std::find_if(uncertain_.begin(), uncertain_.end(), [&](const SentBatch& sent) { return sent.isIn(stored); });
-      if (found == uncertain_.end()) return fmt::format("holds a batch at offset {} that nobody has sent", base);
+      if (found == uncertain_.end()) return formatted("holds a batch at offset {} that nobody has sent", base);
       acknowledged(base, *found);
       expected = std::prev(batches_.end());
     }
-    if (expected == batches_.end()) return fmt::format("holds a batch at offset {} that was lost before", base);
+    if (expected == batches_.end()) return formatted("holds a batch at offset {} that was lost before", base);
     if (expected->first != base)
-      return fmt::format("goes on at offset {}, not at {}: records are missing", base, expected->first);
-    if (!expected->second.isIn(stored)) return fmt::format("holds other records at offset {} than were sent", base);
+      return formatted("goes on at offset {}, not at {}: records are missing", base, expected->first);
+    if (!expected->second.isIn(stored)) return formatted("holds other records at offset {} than were sent", base);
     next = base + expected->second.records;
     ++expected;
   }
   if (next != read.end && !read.batches.empty())
-    return fmt::format("ends at offset {}, but its records end at {}", read.end, next);
+    return formatted("ends at offset {}, but its records end at {}", read.end, next);
   if (read.batches.empty() && read.end != read.start)
-    return fmt::format("has no records between its start {} and its end {}", read.start, read.end);
+    return formatted("has no records between its start {} and its end {}", read.start, read.end);
   return std::nullopt;
 }
 

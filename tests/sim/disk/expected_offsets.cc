@@ -1,9 +1,9 @@
 #include "sim/disk/expected_offsets.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <limits>
+
+#include "base/format.h"
 
 namespace klamm::disk_sim {
 
@@ -30,13 +30,13 @@ std::optional<std::string> ExpectedOffsets::compare(const Key& key, std::int64_t
       commits.back().mayBeMissing = false;
       return std::nullopt;
     }
-    allowed += fmt::format("{}{}", allowed.empty() ? "" : " or ", commit->offset);
+    allowed += formatted("{}{}", allowed.empty() ? "" : " or ", commit->offset);
     if (!commit->mayBeMissing)
-      return fmt::format("finds offset {} in partition {}, where {} was committed", read, key.partition, allowed);
+      return formatted("finds offset {} in partition {}, where {} was committed", read, key.partition, allowed);
   }
   if (read != -1)
-    return fmt::format("finds offset {} in partition {}, where {} was committed", read, key.partition,
-                       allowed.empty() ? "nothing" : allowed);
+    return formatted("finds offset {} in partition {}, where {} was committed", read, key.partition,
+                     allowed.empty() ? "nothing" : allowed);
   commits.clear();
   return std::nullopt;
 }

@@ -1,11 +1,9 @@
 #include "sim/disk/history_run.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <memory>
 
+#include "base/format.h"
 #include "log/checkpoint.h"
 #include "log/directory_names.h"
 #include "log/log_manager.h"
@@ -21,7 +19,7 @@ constexpr Millis kRecovers{3'000};  ///< time to recover from a full disk; parti
 
 SimulatedBroker::Options brokerOptions(const History& history, sim::Trace::Listener listener) {
   SimulatedBroker::Options how{.seed = history.seed, .listener = std::move(listener)};
-  for (int i = 0; i < history.directories; ++i) how.directories.push_back(fmt::format("/data/d{}", i));
+  for (int i = 0; i < history.directories; ++i) how.directories.push_back(formatted("/data/d{}", i));
   if (history.namesMetadataDirectory) how.metadataDirectory = how.directories.front();
   if (history.cleans) how.config = sim::busyCleanerConfig(*seededRandom(~history.seed));
   return how;
@@ -206,7 +204,7 @@ void Run::noteDirectories() {
   directoryOf_.clear();
   for (const auto& topic : context_.broker.context().image->topics())
     for (std::size_t i = 0; i < topic->partitions.size(); ++i)
-      directoryOf_[fmt::format("{}-{}", topic->name, i)] = topic->partitions[i].directories.at(0);
+      directoryOf_[formatted("{}-{}", topic->name, i)] = topic->partitions[i].directories.at(0);
 }
 
 /// A directory that was offline during a topic's deletion keeps its checkpoint entry. That entry does not apply to a
@@ -225,7 +223,7 @@ std::map<std::string, std::int64_t> Run::recoveryPoints() const {
     const auto rows = text ? broker::log::parseCheckpoint(*text, 3) : std::nullopt;
     if (!rows) continue;
     for (const auto& row : *rows) {
-      const std::string name = fmt::format("{}-{}", row[0], row[1]);
+      const std::string name = formatted("{}-{}", row[0], row[1]);
       if (!holds(directory, name)) continue;
       std::int64_t& point = points[name];
       point = std::max(point, broker::log::parseNumber(row[2]).value_or(0));
@@ -296,7 +294,7 @@ void Run::start(Random& random) {
     if (before.size() > 1 && random.below(5) == 0 && context_.trace.report[sim::Count::Starts] > 0) {
       std::vector<std::string> order = before;
       std::rotate(order.begin(), order.begin() + 1, order.end());
-      context_.trace.logEvent("log.dirs is {} now", fmt::join(order, ","));
+      context_.trace.logEvent("log.dirs is {} now", joinedWith(order, ","));
       context_.broker.setDirectories(order);
     }
     context_.permanentAtStart = context_.disk.permanentFailures();
@@ -381,8 +379,8 @@ void Run::compareRecoveryPoints() {
       const auto point = points.find(name);
       if (point == points.end() || point->second < active)
         context_.trace.reportViolation("full segments are soon safe from a loss of power",
-                                       fmt::format("{} has a new segment from offset {} on, but the recovery point {}",
-                                                   name, active, point == points.end() ? -1 : point->second));
+                                       formatted("{} has a new segment from offset {} on, but the recovery point {}",
+                                                 name, active, point == points.end() ? -1 : point->second));
     }
   }
 }

@@ -1,10 +1,9 @@
 // klamm-sim-disk: runs random histories of a broker on a faulty disk.
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <string>
 
+#include "base/format.h"
 #include "sim/core/runner.h"
 #include "sim/disk/history_run.h"
 #include "sim/disk/mutants.h"
@@ -30,10 +29,10 @@ int findAllMutants(const sim::SeedRange& seeds) {
   bool all = true;
   for (const Mutant& mutant : mutants()) {
     const auto found = findMutant(mutant, seeds.first, seeds.runs);
-    printLine(fmt::format(
+    printLine(formatted(
         "{:<26} {:<58} {}", mutant.name, mutant.description,
-        found ? fmt::format("history {:>4}, seed {}: {}", found->seed - seeds.first + 1, found->seed, found->invariant)
-              : fmt::format("NOT FOUND in {} histories", seeds.runs)));
+        found ? formatted("history {:>4}, seed {}: {}", found->seed - seeds.first + 1, found->seed, found->invariant)
+              : formatted("NOT FOUND in {} histories", seeds.runs)));
     all &= found.has_value();
   }
   return all ? 0 : 1;

@@ -1,8 +1,6 @@
 #include "sim/disk/simulated_broker.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
+#include "base/format.h"
 #include "log/log_manager.h"
 
 namespace klamm::disk_sim {
@@ -33,7 +31,7 @@ void SimulatedBroker::dropTasks() {
 
 Status SimulatedBroker::start(int boot) {
   BrokerConfig::Entries entries{{"node.id", "1"},
-                                {"log.dirs", fmt::format("{}", fmt::join(options_.directories, ","))},
+                                {"log.dirs", joinedWith(options_.directories, ",")},
                                 {"offsets.topic.num.partitions", "1"},
                                 {"offsets.topic.replication.factor", "1"},
                                 {"metadata.log.segment.ms", "20000"}};
@@ -63,7 +61,7 @@ Status SimulatedBroker::start(int boot) {
                                    .diskWorkerAt = workerAt,
                                    .cleanerAt = [this](std::size_t) -> broker::Executor& { return *cleaner_; },
                                    .log = log,
-                                   .bootId = fmt::format("boot {}", boot),
+                                   .bootId = formatted("boot {}", boot),
                                    .failed = [this](const Error& error) { failure_ = error; }});
   if (!node) return fail(node.error());
   node_ = *std::move(node);
@@ -113,7 +111,7 @@ Result<ReadLog> SimulatedBroker::readAll(const TopicPartition& partition) {
     constexpr std::int32_t kBytes = 20'000;
     replicas.fetch({.maxWait = Millis(0)}, {{.partition = partition, .fetchOffset = offset, .maxBytes = kBytes}},
                    [&fetched](std::vector<broker::FetchedPartition> all) { fetched = std::move(all.front()); });
-    if (fetched.error != ErrorCode::None) return fail(fetched.error, fmt::format("fetch at offset {}", offset));
+    if (fetched.error != ErrorCode::None) return fail(fetched.error, formatted("fetch at offset {}", offset));
     record::BatchReader batches(fetched.records.buffer());
     const std::int64_t before = offset;
     for (;;) {
@@ -123,7 +121,7 @@ Result<ReadLog> SimulatedBroker::readAll(const TopicPartition& partition) {
       log.batches.push_back(*batch);
     }
     if (offset == before)
-      return fail(ErrorCode::CorruptMessage, fmt::format("a fetch at offset {} of {} finds nothing", offset, log.end));
+      return fail(ErrorCode::CorruptMessage, formatted("a fetch at offset {} of {} finds nothing", offset, log.end));
   }
   return log;
 }

@@ -1,13 +1,12 @@
 #include "sim/quorum/run.h"
 
-#include <fmt/format.h>
-
 #include <array>
 #include <cstdlib>
 #include <map>
 #include <memory>
 #include <vector>
 
+#include "base/format.h"
 #include "sim/quorum/describe.h"
 #include "sim/quorum/invariants.h"
 #include "sim/quorum/replica.h"
@@ -255,7 +254,7 @@ class Quorum {
       std::vector<Buffer> buffers;
       for (std::uint64_t i = 0; i <= random_->below(3); ++i) {
         ++lastValue_;
-        values.push_back(fmt::format("value {}", lastValue_));
+        values.push_back(formatted("value {}", lastValue_));
         buffers.push_back(Buffer::copyOf(asBytes(values.back())));
       }
       const auto last = replica.driver().append(buffers);
@@ -381,7 +380,7 @@ class Quorum {
       trace_.reportViolation("nobody leads after the faults");
       return;
     }
-    invariants_.recovered(replicas_, fmt::format("value {}", lastValue_));
+    invariants_.recovered(replicas_, formatted("value {}", lastValue_));
   }
 
   std::unique_ptr<Random> random_;

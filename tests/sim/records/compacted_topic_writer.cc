@@ -1,7 +1,6 @@
 #include "sim/records/compacted_topic_writer.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "log/transaction_marker.h"
 #include "record/batch_builder.h"
 
@@ -44,8 +43,8 @@ CompactedTopicWriter::Write CompactedTopicWriter::next(broker::log::PartitionLog
   record::BatchBuilder builder;
   for (std::uint64_t left = 1 + random.below(3); left > 0; --left) {
     ++written_;
-    const std::string key = fmt::format("k{}", written_ / kRecordsPerKey + random.below(8));
-    const std::string value = fmt::format("v{}", written_);
+    const std::string key = formatted("k{}", written_ / kRecordsPerKey + random.below(8));
+    const std::string value = formatted("v{}", written_);
     (void)builder.append(nowMillis, asBytes(key), random.below(3) == 0 ? std::nullopt : std::optional(asBytes(value)));
   }
   const record::BatchFields fields = fieldsOf(producerId, log.producers());

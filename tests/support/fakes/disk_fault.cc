@@ -1,7 +1,5 @@
 #include "support/fakes/disk_fault.h"
 
-#include <fmt/format.h>
-
 #include <map>
 #include <utility>
 

@@ -172,7 +172,7 @@ int FaultyDisk::errorFor(DiskCall call, const std::string& path) {
   return 0;
 }
 
-tl::unexpected<Error> FaultyDisk::failed(const char* what, const std::string& path, int reason) {
+std::unexpected<Error> FaultyDisk::failed(const char* what, const std::string& path, int reason) {
   if (reason == kEnded) return fail(ErrorCode::KafkaStorageError, "the process has ended");
   Error error(ErrorCode::KafkaStorageError,
               std::string(what) + " '" + path + "': " + std::error_code(reason, std::generic_category()).message());
@@ -181,7 +181,7 @@ tl::unexpected<Error> FaultyDisk::failed(const char* what, const std::string& pa
     ++permanent_;
     if (watcher_ && fault_ != DiskFault::FailuresAreNotReported) watcher_(path, error);
   }
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 // --- restarts --------------------------------------------------------------------------------------------------------

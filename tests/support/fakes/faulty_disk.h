@@ -107,7 +107,7 @@ class FaultyDisk final : public broker::log::Disk {
 
   /// Returns the error for this call, or 0 if it should succeed.
   [[nodiscard]] int errorFor(DiskCall call, const std::string& path);
-  [[nodiscard]] tl::unexpected<Error> failed(const char* what, const std::string& path, int reason);
+  [[nodiscard]] std::unexpected<Error> failed(const char* what, const std::string& path, int reason);
   [[nodiscard]] NodePtr find(std::string_view path) const;
   [[nodiscard]] NameInDirectory placeOf(const std::string& path) const;
   void change(NameChange change);

@@ -176,7 +176,7 @@ class MemoryDisk final : public broker::log::Disk {
       if (!disk_.unreadable_.empty() && path_.ends_with(disk_.unreadable_)) {
         const Error error(ErrorCode::KafkaStorageError, "cannot read '" + path_ + "': Input/output error");
         if (disk_.watcher_) disk_.watcher_(path_, error);
-        return tl::unexpected(error);
+        return std::unexpected(error);
       }
       if (offset >= bytes_->size()) return 0;
       const std::size_t count = std::min(into.size(), bytes_->size() - static_cast<std::size_t>(offset));
@@ -214,10 +214,10 @@ class MemoryDisk final : public broker::log::Disk {
     std::shared_ptr<Bytes> bytes_;
   };
 
-  [[nodiscard]] static tl::unexpected<Error> missing(const std::string& path) {
+  [[nodiscard]] static std::unexpected<Error> missing(const std::string& path) {
     return fail(ErrorCode::KafkaStorageError, "cannot open '" + path + "': No such file or directory");
   }
-  [[nodiscard]] static tl::unexpected<Error> full(const std::string& path) {
+  [[nodiscard]] static std::unexpected<Error> full(const std::string& path) {
     return fail(ErrorCode::KafkaStorageError, "cannot write '" + path + "': No space left on device");
   }
 

@@ -2,14 +2,13 @@
 // A schema registry for the HttpSender seam, in virtual time. It gives prepared responses, and 40403 to everything
 // else.
 
-#include <fmt/format.h>
-
 #include <atomic>
 #include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "json/json.h"
 #include "serdes/registry_state.h"
 #include "support/fakes/manual_clock.h"
@@ -21,7 +20,7 @@ struct ScriptedRegistry {
   using Response = Result<HttpResponse>;
 
   static Response status(long code, std::string body = {}) { return HttpResponse{code, std::move(body)}; }
-  static Response refusal(int code) { return status(code / 100, fmt::format(R"({{"error_code":{}}})", code)); }
+  static Response refusal(int code) { return status(code / 100, formatted(R"({{"error_code":{}}})", code)); }
   /// `more` has further members, each after a comma.
   static Response schema(std::string_view text, std::string_view more = {}) {
     std::string body = R"({"schema":)";

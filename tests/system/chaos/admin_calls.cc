@@ -1,12 +1,12 @@
 // Admin calls, with a concurrent close().
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 #include <memory>
 #include <thread>
 
+#include "base/format.h"
 #include "system/chaos/call_case.h"
 #include "system/chaos/interrupter.h"
 
@@ -76,7 +76,7 @@ const std::vector<AdminCall>& adminTable() {
 /// The call must succeed or fail with an appropriate error.
 void runCall(const CallCase& callCase, Admin& admin, CaseFindings& findings) {
   try {
-    adminTable()[callCase.call].run(admin, callCase.given(), fmt::format("calls-{}", callCase.seed));
+    adminTable()[callCase.call].run(admin, callCase.given(), formatted("calls-{}", callCase.seed));
   } catch (const KafkaException& error) {
     const ErrorCode code = error.error().code();
     const bool endedByClose =

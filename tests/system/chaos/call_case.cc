@@ -1,13 +1,12 @@
 #include "system/chaos/call_case.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <numeric>
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/random.h"
 
 namespace klamm::chaos {
@@ -79,17 +78,16 @@ CallCase caseOf(std::uint64_t seed) {
 }
 
 std::string CallCase::toString() const {
-  std::string text = fmt::format("{} {} within {} ms, broker {}{}{}", kClients[static_cast<std::size_t>(client)],
-                                 callsOf(client)[call], given().count(),
-                                 kConditions[static_cast<std::size_t>(condition)], prepared ? ", connected before" : "",
-                                 client == ClientKind::Consumer && inGroup ? ", in a group" : "");
-  if (client != ClientKind::Producer) text += fmt::format(", request.timeout.ms={}", requestTimeout().count());
+  std::string text =
+      formatted("{} {} within {} ms, broker {}{}{}", kClients[static_cast<std::size_t>(client)], callsOf(client)[call],
+                given().count(), kConditions[static_cast<std::size_t>(condition)], prepared ? ", connected before" : "",
+                client == ClientKind::Consumer && inGroup ? ", in a group" : "");
+  if (client != ClientKind::Producer) text += formatted(", request.timeout.ms={}", requestTimeout().count());
   if (interrupted)
-    text +=
-        fmt::format(", {} after {} ms", client == ClientKind::Consumer ? "wakeup" : "close", interruptAfter.count());
-  if (condition >= BrokerCondition::GoesDown) text += fmt::format(", change after {} ms", changeAfter.count());
-  return text + fmt::format(", close({}){}", closeLimit.count(),
-                            client == ClientKind::Consumer && wakeupInClose ? " with a wakeup" : "");
+    text += formatted(", {} after {} ms", client == ClientKind::Consumer ? "wakeup" : "close", interruptAfter.count());
+  if (condition >= BrokerCondition::GoesDown) text += formatted(", change after {} ms", changeAfter.count());
+  return text + formatted(", close({}){}", closeLimit.count(),
+                          client == ClientKind::Consumer && wakeupInClose ? " with a wakeup" : "");
 }
 
 Millis CallCase::allowed() const noexcept {
@@ -103,8 +101,7 @@ void CaseFindings::timed(const std::string& what, Millis limit, const std::funct
   call();
   const auto took = std::chrono::duration_cast<Millis>(systemClock().now() - start);
   report_.late = std::max(report_.late, took - limit);
-  if (took > limit + slack_)
-    failure(fmt::format("{} took {} ms; the limit is {} ms", what, took.count(), limit.count()));
+  if (took > limit + slack_) failure(formatted("{} took {} ms; the limit is {} ms", what, took.count(), limit.count()));
 }
 
 void CaseFindings::add(CaseReport other) {
@@ -128,7 +125,7 @@ CaseReport runCase(const CallCase& callCase, CallEnvironment& environment) {
         break;
     }
   } catch (const std::exception& error) {
-    findings.failure(fmt::format("threw: {}", error.what()));
+    findings.failure(formatted("threw: {}", error.what()));
   }
   return std::move(findings.report());
 }

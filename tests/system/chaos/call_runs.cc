@@ -1,6 +1,5 @@
 #include "system/chaos/call_runs.h"
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 #include <klamm/producer.h>
 
@@ -11,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "support/net/fault_proxy/fault_proxy.h"
 #include "support/process/broker_process.h"
@@ -43,7 +43,7 @@ class ProxiedBroker final : public CallEnvironment {
   }
 
   std::string bootstrap(BrokerCondition condition) const override {
-    return condition == BrokerCondition::SlowName ? fmt::format("10000{}:{}", kSlowNames, proxy_.port())
+    return condition == BrokerCondition::SlowName ? formatted("10000{}:{}", kSlowNames, proxy_.port())
                                                   : proxy_.address();
   }
   void setCondition(BrokerCondition condition, bool changed) override {
@@ -66,8 +66,8 @@ class ProxiedBroker final : public CallEnvironment {
 
 /// Returns the command that repeats the case.
 std::string commandFor(const CallCase& callCase) {
-  return fmt::format("./dev stress system.chaos.calls --runs 1 --seed {}{}", callCase.seed,
-                     callCase.mutant == Mutant::Nothing ? "" : " --mutants");
+  return formatted("./dev stress system.chaos.calls --runs 1 --seed {}{}", callCase.seed,
+                   callCase.mutant == Mutant::Nothing ? "" : " --mutants");
 }
 
 /// State shared by the workers. Threading: any thread.
@@ -85,10 +85,10 @@ class SharedResults {
     else if (!report.failures.empty()) {
       ++report_.bad;
       for (const std::string& failure : report.failures)
-        options_.say(fmt::format("BAD seed {}: {}: {}", callCase.seed, callCase.toString(), failure));
+        options_.say(formatted("BAD seed {}: {}: {}", callCase.seed, callCase.toString(), failure));
       options_.say("    again: " + commandFor(callCase));
     }
-    if (late_.size() % 50 == 0) options_.say(fmt::format("[{}/{}] {} bad", late_.size(), options_.runs, report_.bad));
+    if (late_.size() % 50 == 0) options_.say(formatted("[{}/{}] {} bad", late_.size(), options_.runs, report_.bad));
   }
   void failure(const std::string& what) {
     const MutexLock lock(mutex_);
@@ -115,7 +115,7 @@ class SharedResults {
     else if (callCase.client != ClientKind::Producer) {
       ++report_.bad;
       options_.say(
-          fmt::format("MISSED seed {}: {}\n    again: {}", callCase.seed, callCase.toString(), commandFor(callCase)));
+          formatted("MISSED seed {}: {}\n    again: {}", callCase.seed, callCase.toString(), commandFor(callCase)));
     }
   }
 
@@ -141,12 +141,12 @@ void mutate(CallCase& callCase) {
 
 void work(const CallRunsOptions& options, int number, SharedResults& results) {
   try {
-    ProxiedBroker environment(options.brokerProgram, fmt::format("{}/calls-{}", options.directory, number));
+    ProxiedBroker environment(options.brokerProgram, formatted("{}/calls-{}", options.directory, number));
     for (std::uint64_t n = results.nextCase(); n < options.runs; n = results.nextCase()) {
       CallCase callCase = caseOf(options.seed + n);
       if (options.mutants) mutate(callCase);
-      const Watchdog watchdog(std::chrono::minutes(3), fmt::format("seed {} hangs: {}; again: {}", callCase.seed,
-                                                                   callCase.toString(), commandFor(callCase)));
+      const Watchdog watchdog(std::chrono::minutes(3), formatted("seed {} hangs: {}; again: {}", callCase.seed,
+                                                                 callCase.toString(), commandFor(callCase)));
       results.add(callCase, runCase(callCase, environment));
     }
   } catch (const std::exception& error) {
@@ -165,8 +165,8 @@ CallRunsReport runCalls(const CallRunsOptions& options) {
   const CallRunsReport report = results.report();
   if (report.bad > 0) return report;
   for (int number = 0; number < count; ++number) {
-    std::filesystem::remove_all(fmt::format("{}/calls-{}", options.directory, number));
-    std::filesystem::remove(fmt::format("{}/calls-{}.log", options.directory, number));
+    std::filesystem::remove_all(formatted("{}/calls-{}", options.directory, number));
+    std::filesystem::remove(formatted("{}/calls-{}.log", options.directory, number));
   }
   return report;
 }

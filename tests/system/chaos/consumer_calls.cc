@@ -1,6 +1,5 @@
 // Blocking consumer calls, with a concurrent wakeup() and a close() afterwards.
 
-#include <fmt/format.h>
 #include <klamm/consumer.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include "base/format.h"
 #include "system/chaos/call_case.h"
 #include "system/chaos/interrupter.h"
 
@@ -84,7 +84,7 @@ Config configOf(const CallCase& callCase, const CallEnvironment& environment) {
                 {"session.timeout.ms", "6000"},
                 {"heartbeat.interval.ms", "200"},
                 {"auto.commit.interval.ms", "100"}};
-  return config.set("group.id", fmt::format("calls-{}", callCase.seed))
+  return config.set("group.id", formatted("calls-{}", callCase.seed))
       .set("enable.auto.commit", callCase.seed % 2 == 0 ? "true" : "false");
 }
 
@@ -100,7 +100,7 @@ void prepare(TextConsumer& consumer) {
 /// Runs the call and returns whether it threw WakeupException, which is allowed only after a wakeup().
 bool runCall(const CallCase& callCase, TextConsumer& consumer, CaseFindings& findings) {
   const auto onlyInAGroup = [&](const KafkaException& error) {
-    if (!callCase.inGroup) findings.failure(fmt::format("threw {}", error.what()));
+    if (!callCase.inGroup) findings.failure(formatted("threw {}", error.what()));
   };
   try {
     consumerTable()[callCase.call].run(consumer, callCase.given());
@@ -143,13 +143,13 @@ void closeConsumer(const CallCase& callCase, TextConsumer& consumer, CaseFinding
     });
   }
   try {
-    findings.timed(fmt::format("close({})", callCase.closeLimit.count()), callCase.closeLimit,
+    findings.timed(formatted("close({})", callCase.closeLimit.count()), callCase.closeLimit,
                    [&] { consumer.close(callCase.closeLimit); });
   } catch (const WakeupException&) {
     findings.failure("close() threw WakeupException");
   } catch (const KafkaException& error) {  // the final commit failed
     if (!callCase.inGroup || error.error().code() == ErrorCode::RequestTimedOut)
-      findings.failure(fmt::format("close() threw {}", error.what()));
+      findings.failure(formatted("close() threw {}", error.what()));
   }
   if (waker.joinable()) waker.join();
 }

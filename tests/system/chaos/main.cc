@@ -1,6 +1,5 @@
 // klamm-chaos: seeded faults against client and broker.
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/platform/system.h"
 #include "system/chaos/call_runs.h"
 #include "system/chaos/record_run.h"
@@ -49,7 +49,7 @@ void reportProblems(const klamm::chaos::RunReport& report) {
   std::map<klamm::chaos::AnomalyKind, std::size_t> counts;
   for (const auto& anomaly : report.anomalies) {
     ++counts[anomaly.kind];
-    if (counts[anomaly.kind] <= kExamples) say(fmt::format("    {}: {}", toString(anomaly.kind), anomaly.text));
+    if (counts[anomaly.kind] <= kExamples) say(klamm::formatted("    {}: {}", toString(anomaly.kind), anomaly.text));
   }
   for (const auto& failure : report.failures) say("    " + failure);
 }
@@ -64,18 +64,18 @@ int records(const Arguments& arguments) {
     const std::uint64_t seed = arguments.seed + run;
     const auto plan = klamm::chaos::planOf(seed);
     const auto began = systemClock().now();
-    if (arguments.verbose) say(fmt::format("  seed {}: {}", seed, plan.toString()));
+    if (arguments.verbose) say(klamm::formatted("  seed {}: {}", seed, plan.toString()));
     const klamm::chaos::Watchdog watchdog(
         std::chrono::minutes(6),
-        fmt::format("seed {} hangs; again: ./dev stress system.chaos.records --runs 1 --seed {}", seed, seed));
-    const std::string directory = fmt::format("{}/seed-{}", arguments.directory, seed);
+        klamm::formatted("seed {} hangs; again: ./dev stress system.chaos.records --runs 1 --seed {}", seed, seed));
+    const std::string directory = klamm::formatted("{}/seed-{}", arguments.directory, seed);
     const auto report = klamm::chaos::runRecords(plan, arguments.broker, directory);
-    say(
-        fmt::format("[{}/{}] seed {}: {} sent, {} acknowledged, {} in the log; {} kills, {} cuts, {} resets, {} black "
-                    "holes, {} refusals; {:.1f} s: {}",
-                    run + 1, arguments.runs, seed, report.sent, report.acked, report.inLog, report.kills,
-                    report.faults.cuts, report.faults.resets, report.faults.blackHoles, report.faults.refusals,
-                    secondsSince(began), report.isGood() ? "good" : "BAD"));
+    say(klamm::formatted(
+        "[{}/{}] seed {}: {} sent, {} acknowledged, {} in the log; {} kills, {} cuts, {} resets, {} black "
+        "holes, {} refusals; {:.1f} s: {}",
+        run + 1, arguments.runs, seed, report.sent, report.acked, report.inLog, report.kills, report.faults.cuts,
+        report.faults.resets, report.faults.blackHoles, report.faults.refusals, secondsSince(began),
+        report.isGood() ? "good" : "BAD"));
     acked += report.acked;
     kills += report.kills;
     faults.cuts += report.faults.cuts;
@@ -83,11 +83,11 @@ int records(const Arguments& arguments) {
     if (report.isGood()) continue;
     bad.push_back(seed);
     reportProblems(report);
-    say(fmt::format(
+    say(klamm::formatted(
         "    plan: {}\n    data and log: {}\n    again: ./dev stress system.chaos.records --runs 1 --seed {}",
         plan.toString(), directory, seed));
   }
-  say(fmt::format(
+  say(klamm::formatted(
       "system.chaos.records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with "
       "lost, "
       "duplicated, reordered or invented records or a hang, {:.0f} s",
@@ -99,11 +99,11 @@ int records(const Arguments& arguments) {
 
 void reportCounts(const klamm::chaos::RunReport& report) {
   using enum klamm::chaos::AnomalyKind;
-  std::string line = fmt::format("{} sent, {} acknowledged", report.sent, report.acked);
+  std::string line = klamm::formatted("{} sent, {} acknowledged", report.sent, report.acked);
   for (const auto kind : {Lost, Duplicated, Reordered, Invented}) {
     const auto isOfKind = [kind](const auto& anomaly) { return anomaly.kind == kind; };
-    line += fmt::format(", {} {}", std::count_if(report.anomalies.begin(), report.anomalies.end(), isOfKind),
-                        toString(kind));
+    line += klamm::formatted(", {} {}", std::count_if(report.anomalies.begin(), report.anomalies.end(), isOfKind),
+                             toString(kind));
   }
   say(line);
 }
@@ -118,7 +118,7 @@ int load(const Arguments& arguments) {
   klamm::chaos::Workload workload(log, arguments.bootstrap);
   for (std::string line; std::getline(std::cin, line);) {
     std::string positions;
-    for (std::int32_t p = 0; p < plan.partitions; ++p) positions += fmt::format("{} ", workload.position(p));
+    for (std::int32_t p = 0; p < plan.partitions; ++p) positions += klamm::formatted("{} ", workload.position(p));
     say(positions);
   }
   klamm::chaos::RunReport report;
@@ -134,7 +134,7 @@ int load(const Arguments& arguments) {
 int reportMutants(const klamm::chaos::CallRunsReport& report) {
   const auto& [producers, consumers, admins] = report.mutantsIn;
   const auto& [producersFound, consumersFound, adminsFound] = report.foundIn;
-  say(fmt::format(
+  say(klamm::formatted(
       "system.chaos.calls, mutants: lost wakeups found in {} of {} runs, late closes in {} of {} of the producer "
       "and {} of {} of the admin client",
       consumersFound, consumers, producersFound, producers, adminsFound, admins));
@@ -151,12 +151,12 @@ int calls(const Arguments& arguments) {
                                               .directory = arguments.directory,
                                               .say = say});
   if (arguments.mutants) return reportMutants(report);
-  say(
-      fmt::format("system.chaos.calls: {} runs from seed {}, {} of {} pairs of call and broker condition: {} calls or "
-                  "closes too late "
-                  "or with a wrong end; beyond their limits at most {} ms, 99 % at most {} ms; {:.0f} s",
-                  arguments.runs, arguments.seed, report.pairs, klamm::chaos::pairCount(), report.bad,
-                  report.latest.count(), report.late99.count(), secondsSince(start)));
+  say(klamm::formatted(
+      "system.chaos.calls: {} runs from seed {}, {} of {} pairs of call and broker condition: {} calls or "
+      "closes too late "
+      "or with a wrong end; beyond their limits at most {} ms, 99 % at most {} ms; {:.0f} s",
+      arguments.runs, arguments.seed, report.pairs, klamm::chaos::pairCount(), report.bad, report.latest.count(),
+      report.late99.count(), secondsSince(start)));
   return report.bad == 0 ? 0 : 1;
 }
 
@@ -165,7 +165,8 @@ int calls(const Arguments& arguments) {
 int main(int argc, char** argv) {
   Arguments arguments;
   arguments.broker = (std::filesystem::path(klamm::platform::programPath()).parent_path() / "klamm-broker").string();
-  arguments.directory = (std::filesystem::temp_directory_path() / fmt::format("klamm-chaos-{}", ::getpid())).string();
+  arguments.directory =
+      (std::filesystem::temp_directory_path() / klamm::formatted("klamm-chaos-{}", ::getpid())).string();
   CLI::App app("Seeded faults against client and broker.", "klamm-chaos");
   app.require_subcommand(1);
   CLI::App* recordsMode = app.add_subcommand(

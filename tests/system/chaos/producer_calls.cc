@@ -1,6 +1,5 @@
 // Blocking producer calls, with a concurrent close().
 
-#include <fmt/format.h>
 #include <klamm/producer.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/format.h"
 #include "system/chaos/call_case.h"
 #include "system/chaos/interrupter.h"
 
@@ -40,7 +40,7 @@ struct ProducerCall {
 
 void sendToUnknown(const CallCase& callCase, TextProducer& producer, Counts& counts, CaseFindings& findings) {
   findings.timed("send() to a topic that is not known", callCase.allowed(),
-                 [&] { send(producer, counts, fmt::format("unknown-{}", callCase.seed), 10); });
+                 [&] { send(producer, counts, formatted("unknown-{}", callCase.seed), 10); });
 }
 
 /// Sends until one call has to wait, up to a fixed count. Each call must respect max.block.ms.
@@ -127,7 +127,7 @@ void runProducerCase(const CallCase& callCase, CallEnvironment& environment, Cas
   environment.setCondition(callCase.condition, /*changed=*/false);
   {
     const Interrupter beside(callCase, environment, [&] {
-      closing.timed(fmt::format("close({}) by another thread", callCase.closeLimit.count()), callCase.closeLimit, [&] {
+      closing.timed(formatted("close({}) by another thread", callCase.closeLimit.count()), callCase.closeLimit, [&] {
         producer->close(callCase.mutant == Mutant::LateClose ? callCase.longTimeout : callCase.closeLimit);
       });
     });
@@ -138,11 +138,11 @@ void runProducerCase(const CallCase& callCase, CallEnvironment& environment, Cas
     findings.timed("close() afterwards", callCase.closeLimit, [&] { producer->close(callCase.closeLimit); });
     if (counts.owed != counts.came)
       findings.failure(
-          fmt::format("expected {} callbacks by the end of close(), got {}", counts.owed.load(), counts.came.load()));
+          formatted("expected {} callbacks by the end of close(), got {}", counts.owed.load(), counts.came.load()));
   }
   findings.timed("the destructor", callCase.interrupted ? Millis(0) : callCase.limit + 50ms, [&] { producer.reset(); });
   if (counts.owed != counts.came)
-    findings.failure(fmt::format("expected {} callbacks, got {}", counts.owed.load(), counts.came.load()));
+    findings.failure(formatted("expected {} callbacks, got {}", counts.owed.load(), counts.came.load()));
   findings.add(std::move(closing.report()));
 }
 

@@ -1,12 +1,11 @@
 #include "system/chaos/record_clients.h"
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <exception>
 #include <stdexcept>
 
 #include "base/clock.h"
+#include "base/format.h"
 
 namespace klamm::chaos {
 namespace {
@@ -60,8 +59,8 @@ LogSink RunLog::sink(const std::string& name) {
     static constexpr std::string_view kLevels[] = {"debug", "info", "warn", "error"};
     const std::int64_t now = systemClock().wallMillis();
     const MutexLock lock(mutex_);
-    lines_ << fmt::format("{:02}:{:02}:{:02}.{:03} {} {}: {}\n", now / 3'600'000 % 24, now / 60'000 % 60,
-                          now / 1000 % 60, now % 1000, name, kLevels[static_cast<std::size_t>(level)], line);
+    lines_ << formatted("{:02}:{:02}:{:02}.{:03} {} {}: {}\n", now / 3'600'000 % 24, now / 60'000 % 60, now / 1000 % 60,
+                        now % 1000, name, kLevels[static_cast<std::size_t>(level)], line);
   };
 }
 
@@ -115,7 +114,7 @@ void ProducerThread::run() {
   try {
     Config config = producerConfig(plan, bootstrap_);
     if (log_.plan.leaderAcksOnly) config.set("acks", "1").set("enable.idempotence", "false");
-    TextProducer producer(config.setLogger(log_.sink(fmt::format("producer {}", number_)), LogLevel::Debug));
+    TextProducer producer(config.setLogger(log_.sink(formatted("producer {}", number_)), LogLevel::Debug));
     const TimePoint start = systemClock().now();
     for (std::int64_t sequence = 0; !stop_; ++sequence) {
       std::this_thread::sleep_until(start + std::chrono::microseconds(1'000'000 * sequence / plan.recordsPerSecond));
@@ -124,15 +123,15 @@ void ProducerThread::run() {
         const TimePoint before = systemClock().now();
         producer.flush();
         if (since(before) > plan.deliveryTimeout + kSlack)
-          log_.failure(fmt::format("flush() took {} ms", since(before).count()));
+          log_.failure(formatted("flush() took {} ms", since(before).count()));
       }
     }
     const TimePoint before = systemClock().now();
     producer.close(plan.deliveryTimeout);
     if (since(before) > plan.deliveryTimeout + kSlack)
-      log_.failure(fmt::format("the producer's close() took {} ms", since(before).count()));
+      log_.failure(formatted("the producer's close() took {} ms", since(before).count()));
   } catch (const std::exception& error) {
-    log_.failure(fmt::format("producer {}: {}", number_, error.what()));
+    log_.failure(formatted("producer {}: {}", number_, error.what()));
   }
 }
 
@@ -192,7 +191,7 @@ void ReaderThread::commit(TextConsumer& consumer) {
   } catch (const RebalanceInProgressException&) {
   }
   if (since(before) > 1000ms + kSlack)
-    log_.failure(fmt::format("{}: commitSync(1 s) took {} ms", name_, since(before).count()));
+    log_.failure(formatted("{}: commitSync(1 s) took {} ms", name_, since(before).count()));
 }
 
 void ReaderThread::run() {
@@ -213,16 +212,16 @@ void ReaderThread::run() {
       const TimePoint before = systemClock().now();
       const auto records = consumer.poll(50ms);
       if (since(before) > 50ms + kSlack)
-        log_.failure(fmt::format("{}: poll(50 ms) took {} ms", name_, since(before).count()));
+        log_.failure(formatted("{}: poll(50 ms) took {} ms", name_, since(before).count()));
       take(records, *pieces);
       if (inGroup_ && !log_.plan.autoCommit && !records.empty()) commit(consumer);
     }
     const TimePoint before = systemClock().now();
     consumer.close(2000ms);
     if (since(before) > 2000ms + kSlack)
-      log_.failure(fmt::format("{}: close(2 s) took {} ms", name_, since(before).count()));
+      log_.failure(formatted("{}: close(2 s) took {} ms", name_, since(before).count()));
   } catch (const std::exception& error) {
-    log_.failure(fmt::format("{}: {}", name_, error.what()));
+    log_.failure(formatted("{}: {}", name_, error.what()));
   }
   pieces->finish(allPartitions(log_.plan));
 }

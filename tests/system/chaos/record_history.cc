@@ -1,10 +1,10 @@
 #include "system/chaos/record_history.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
+
+#include "base/format.h"
 
 namespace klamm::chaos {
 
@@ -31,9 +31,9 @@ class RecordHistory::Checker {
 
  private:
   template <class... Args>
-  void found(AnomalyKind kind, fmt::format_string<Args...> text, Args&&... args) {
+  void found(AnomalyKind kind, std::format_string<Args...> text, Args&&... args) {
     ++counts_[kind];
-    if (counts_[kind] <= limit_) anomalies_.push_back({kind, fmt::format(text, std::forward<Args>(args)...)});
+    if (counts_[kind] <= limit_) anomalies_.push_back({kind, formatted(text, std::forward<Args>(args)...)});
   }
 
   void readLog(const PartitionRead& log) {
@@ -46,7 +46,7 @@ class RecordHistory::Checker {
       expected = offset + 1;
       byOffset_[{log.partition, offset}] = record;
       const std::string where =
-          fmt::format("record {} at partition {} offset {}", record.id.toString(), log.partition, offset);
+          formatted("record {} at partition {} offset {}", record.id.toString(), log.partition, offset);
       const auto outcome = history_.outcomes_.find(record.id);
       if (outcome == history_.outcomes_.end()) {
         found(record.intact ? AnomalyKind::Invented : AnomalyKind::Damaged, "{} was never sent", where);
@@ -102,7 +102,7 @@ class RecordHistory::Checker {
   void checkReading(const PartitionRead& reading) {
     std::int64_t expected = reading.records.empty() ? 0 : reading.records.front().first;
     for (const auto& [offset, record] : reading.records) {
-      const std::string where = fmt::format("{}: partition {} offset {}", reading.reader, reading.partition, offset);
+      const std::string where = formatted("{}: partition {} offset {}", reading.reader, reading.partition, offset);
       if (offset < expected) found(AnomalyKind::OffsetsNotAscending, "{} comes after offset {}", where, expected - 1);
       if (offset > expected) found(AnomalyKind::ReaderSkipped, "{} comes after offset {}", where, expected - 1);
       expected = offset + 1;

@@ -1,12 +1,11 @@
 #include "system/chaos/record_run.h"
 
-#include <fmt/format.h>
-
 #include <exception>
 #include <filesystem>
 #include <memory>
 #include <thread>
 
+#include "base/format.h"
 #include "support/process/broker_process.h"
 #include "system/chaos/workload.h"
 
@@ -62,7 +61,7 @@ class Run {
         break;
       case Restart:
         if (const int code = broker_.stop(); code != 0)
-          log_.failure(fmt::format("the broker exited with code {} after SIGTERM", code));
+          log_.failure(formatted("the broker exited with code {} after SIGTERM", code));
         break;
       case ResetAll:
         proxy_.resetAll();
@@ -83,7 +82,7 @@ class Run {
     proxy_.resetAll();  // ends the remaining black holes
     workload_->finish(report_);
     if (const int code = broker_.stop(); code != 0)
-      report_.failures.push_back(fmt::format("the broker exited with code {} after SIGTERM", code));
+      report_.failures.push_back(formatted("the broker exited with code {} after SIGTERM", code));
   }
 
   const RunPlan& plan_;

@@ -1,11 +1,10 @@
 #include "system/chaos/run_plan.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <charconv>
 
+#include "base/format.h"
 #include "base/random.h"
 
 namespace klamm::chaos {
@@ -116,17 +115,17 @@ RunPlan loadPlanOf(std::uint64_t seed) {
 }
 
 std::string RunPlan::toString() const {
-  std::string text = fmt::format("{} partitions, network {}", partitions, profile.toString());
-  if (maxMessageBytes < 1024 * 1024) text += fmt::format(", max.message.bytes={}", maxMessageBytes);
+  std::string text = formatted("{} partitions, network {}", partitions, profile.toString());
+  if (maxMessageBytes < 1024 * 1024) text += formatted(", max.message.bytes={}", maxMessageBytes);
   for (const ProducerPlan& p : producers) {
-    text += fmt::format("; producer {} linger={} batch={} memory={} in-flight={} request={} delivery={} {}/s", p.codec,
-                        p.linger.count(), p.batchSize, p.bufferMemory, p.maxInFlight, p.requestTimeout.count(),
-                        p.deliveryTimeout.count(), p.recordsPerSecond);
+    text += formatted("; producer {} linger={} batch={} memory={} in-flight={} request={} delivery={} {}/s", p.codec,
+                      p.linger.count(), p.batchSize, p.bufferMemory, p.maxInFlight, p.requestTimeout.count(),
+                      p.deliveryTimeout.count(), p.recordsPerSecond);
   }
   text +=
-      fmt::format("; group of {}{}{}", groupMembers, groupChurn ? " with churn" : "", autoCommit ? "" : ", commitSync");
+      formatted("; group of {}{}{}", groupMembers, groupChurn ? " with churn" : "", autoCommit ? "" : ", commitSync");
   for (const ScheduledFault& fault : faults)
-    text += fmt::format("; {} at {} for {}", nameOf(fault.kind), fault.at.count(), fault.length.count());
+    text += formatted("; {} at {} for {}", nameOf(fault.kind), fault.at.count(), fault.length.count());
   return text;
 }
 

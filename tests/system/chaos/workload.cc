@@ -1,6 +1,5 @@
 #include "system/chaos/workload.h"
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
@@ -9,6 +8,8 @@
 #include <limits>
 #include <thread>
 #include <utility>
+
+#include "base/format.h"
 
 namespace klamm::chaos {
 namespace {
@@ -38,7 +39,7 @@ Workload::Workload(RunLog& log, std::string bootstrap) : log_(log), bootstrap_(s
 }
 
 void Workload::addMember() {
-  members_.push_back(std::make_unique<ReaderThread>(log_, fmt::format("member {}", nextMember_++), true, bootstrap_));
+  members_.push_back(std::make_unique<ReaderThread>(log_, formatted("member {}", nextMember_++), true, bootstrap_));
 }
 
 void Workload::churn() {
@@ -53,7 +54,7 @@ void Workload::finish(RunReport& report) {
   try {
     log = readBack(log_.plan, bootstrap_);
   } catch (const std::exception& error) {
-    log_.failure(fmt::format("cannot read the topic back: {}", error.what()));
+    log_.failure(formatted("cannot read the topic back: {}", error.what()));
   }
   awaitReaders(log);
   reader_->stop();
@@ -78,8 +79,8 @@ void Workload::awaitReaders(const std::vector<PartitionRead>& log) {
   const TimePoint deadline = systemClock().now() + kCatchUp;
   while (!hasReader() || log_.groupReadCount() < total) {
     if (systemClock().now() > deadline) {
-      log_.failure(fmt::format("a minute after the last fault, the reader {} and the group had {} of {} records",
-                               hasReader() ? "was at the end" : "was not at the end", log_.groupReadCount(), total));
+      log_.failure(formatted("a minute after the last fault, the reader {} and the group had {} of {} records",
+                             hasReader() ? "was at the end" : "was not at the end", log_.groupReadCount(), total));
       return;
     }
     std::this_thread::sleep_for(10ms);

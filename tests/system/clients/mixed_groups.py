@@ -297,9 +297,9 @@ class MixedGroup:
                 if all(read.get(partition, -1) >= offset for partition, offset in wanted.items()):
                     break
             if time.monotonic() - begin > seconds:
+                shares = {member.name: sorted(numbers) for member, numbers in zip(self.members, held)}
                 raise GroupError(
-                    f"not settled within {seconds} s: "
-                    f"{ {member.name: sorted(numbers) for member, numbers in zip(self.members, held)} }, "
+                    f"not settled within {seconds} s: {shares}, "
                     f"acknowledged {wanted}, read {self.reached(self.consumers)}"
                 )
             time.sleep(0.02)

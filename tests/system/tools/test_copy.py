@@ -157,7 +157,8 @@ class CopyTest(harness.SystemTest):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.here = cls.site(KlammBroker(*overrides({"log.cleaner.backoff.ms": 50})).start())
+        settings = {"log.cleaner.backoff.ms": 50, "log.retention.check.interval.ms": DAY}
+        cls.here = cls.site(KlammBroker(*overrides(settings)).start())
 
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -266,6 +267,14 @@ class BetweenClusters(CopyTest):
 
 
 class Refusals(CopyTest):
+    expired: str
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        # The broker checks retention 30 s after its start, and then not for a day. This topic shows that check.
+        cls.expired = cls.here.topic(1, numbered(0, 1, timestamp=NOW - 30 * DAY))
+
     def test_a_topic_that_would_delete_or_change_records_is_not_created(self) -> None:
         old, ahead = numbered(0, 3, timestamp=NOW - 30 * DAY), numbered(0, 3, timestamp=NOW + DAY)
         lasting, early = {"retention.ms": "-1"}, {"message.timestamp.after.max.ms": str(2 * DAY)}
@@ -285,6 +294,8 @@ class Refusals(CopyTest):
                 self.assertEqual(self.here.partitions("refused"), 0)
 
     def test_each_cure_for_old_records_works(self) -> None:
+        # A retention check during the test would empty its topics.
+        self.wait_until(lambda: self.here.wire.list_offsets(self.expired, 1, -2) == [(0, 1)], "the first check", 60)
         source = self.here.topic(1, numbered(0, 3, timestamp=NOW - 30 * DAY))
         first, second, third = new_name(), new_name(), self.here.topic()
         self.assert_refused("--config retention.ms=-1", source, first)

@@ -1,5 +1,6 @@
 // Structs and generic values.
 
+#include <format>
 #include <map>
 #include <unordered_map>
 
@@ -348,6 +349,7 @@ TEST(AvroValue, CopiesAreIndependentAndMisuseThrows) {
   EXPECT_TRUE(original.keys().size() == 1 && original["m"].keys().size() == 1);
   copy = std::move(copy["m"]);
   EXPECT_EQ(copy.toString(), json("{'a':[1,'x',0.5],'b':null}"));
+  EXPECT_EQ(std::format("{}", copy), copy.toString());
   EXPECT_EQ(BAD_ARGUMENT(copy["c"]), "the Avro map does not contain the key");
   EXPECT_EQ(BAD_ARGUMENT(original["c"]), json("the Avro record does not contain 'c'"));
   EXPECT_EQ(BAD_ARGUMENT(copy["a"][3]), "the Avro array has no item 3; its size is 3");

@@ -1,14 +1,11 @@
 // The public value types own what could otherwise dangle, and print readably.
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <klamm/error.h>
 #include <klamm/record.h>
 
-#include <sstream>
-#ifdef __cpp_lib_format
 #include <format>
-#endif
+#include <sstream>
 
 namespace klamm {
 namespace {
@@ -62,10 +59,7 @@ TEST(PublicTypes, ErrorsAndPartitionsFormatLikeStrings) {
   const Error error(ErrorCode::InvalidRequest, "bad");
   const TopicPartition partition{"orders", 3};
   const std::string expected = "bad (INVALID_REQUEST), no error,   orders-3";
-  EXPECT_EQ(fmt::format("{}, {}, {:>10}", error, Error(), partition), expected);
-#ifdef __cpp_lib_format
   EXPECT_EQ(std::format("{}, {}, {:>10}", error, Error(), partition), expected);
-#endif
 }
 
 TEST(PublicTypes, HeadersInBracesOwnTheirText) {

@@ -36,8 +36,7 @@ class Checked : public ::testing::Test {
     return security::JaasConfig::parse(config.find("sasl.jaas.config").value_or("")).value().options;
   }
   std::string producerProblems(const Config& more) {
-    std::unique_ptr<detail::ProducerBackend> producer;
-    return detail::makeProducerBackend(base().merge(more), nullptr, producer).context();
+    return detail::makeProducerBackend(base().merge(more), nullptr).error_or({}).context();
   }
   static void expectLines(const std::string& error, const std::vector<std::string>& parts) {
     EXPECT_EQ(static_cast<std::size_t>(std::count(error.begin(), error.end(), '\n')) + 1, parts.size()) << error;
@@ -187,8 +186,7 @@ TEST_F(Checked, ReportsAllProblemsInOneError) {
                                 {"ssl.ca.location", "/no/ca.pem"}}),
               {"'a:b'", "batch.size=${env:KLAMM_TEST_UNSET} is invalid", "message.timeout.ms", "partitioner=crc",
                "acks must be all", "PLAIN needs a user name", "ssl.ca.location: cannot read /no/ca.pem"});
-  Error error;
-  EXPECT_FALSE(detail::makeConsumerBackend({{"group.id", ""}, {"session.timeout.ms", 1}}, error));
+  const Error error = detail::makeConsumerBackend({{"group.id", ""}, {"session.timeout.ms", 1}}).error_or({});
   expectLines(error.context(), {"bootstrap.servers is missing", "group.id is empty", "heartbeat.interval.ms"});
 }
 

@@ -1,6 +1,5 @@
 // Checks that each configuration key changes the right setting, or is documented as having no effect.
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <klamm/config.h>
 
@@ -10,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "base/time_limit.h"
 #include "client/config/client_config.h"
 #include "client/config/config_table.h"
@@ -24,11 +24,9 @@ namespace {
 using Fields = std::map<std::string, std::string>;
 
 std::string text(const std::string& value) { return value; }
-std::string text(Duration value) { return fmt::format("{} ms", std::chrono::duration_cast<Millis>(value).count()); }
+std::string text(Duration value) { return formatted("{} ms", std::chrono::duration_cast<Millis>(value).count()); }
 std::string text(Acks value) { return std::to_string(static_cast<int>(value)); }
-std::string text(client::MetricsWindow value) {
-  return fmt::format("{} x {}", value.samples, text(value.sampleLength));
-}
+std::string text(client::MetricsWindow value) { return formatted("{} x {}", value.samples, text(value.sampleLength)); }
 template <class T>
   requires std::is_arithmetic_v<T>
 std::string text(T value) {

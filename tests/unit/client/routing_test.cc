@@ -30,7 +30,10 @@ TEST(Routing, DecodesProxyLoginAndNeverQuotesIt) {
   EXPECT_EQ(route->proxy()->user, "a@b");
   EXPECT_EQ(route->proxy()->password, "p:%:@x");
   EXPECT_EQ(route->firstHop({"kafka", 1}).toString(), "[::1]:1080");
-  for (const char* bad : {"u:secret@h:1", "https://u:secret@h:1", "http://u:secret", "http://:secret@h:1"}) {
+  EXPECT_EQ(routeWith("klamm.proxy", "http://u:a/b?c#d@h:1")->proxy()->password, "a/b?c#d");
+  for (const char* bad :
+       {"u:secret@h:1", "https://u:secret@h:1", "http://u:secret", "http://:secret@h:1", "http:u:secret@h:1",
+        "http://u:secret@h:1/path", "http://u:secret@h:1?", "http://u:secret@h:1#"}) {
     const auto result = routeOf(Config{{"klamm.proxy", bad}});
     ASSERT_FALSE(result) << bad;
     EXPECT_THAT(result.error().message(), testing::Not(testing::HasSubstr("secret")));

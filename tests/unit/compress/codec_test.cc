@@ -38,7 +38,7 @@ Result<std::string> streamed(CompressionType type, BytesView input) {
     auto piece = stream->next();
     if (!piece) {
       EXPECT_FALSE(stream->next()) << "an error should be permanent";
-      return tl::unexpected<Error>(piece.error());
+      return std::unexpected<Error>(piece.error());
     }
     if (piece->empty()) return text;
     text += asText(*piece);

@@ -15,8 +15,8 @@ class FetchAhead : public ::testing::Test {
  protected:
   FetchAhead() {
     fixture_.broker.silent = true;
-    EXPECT_FALSE(fixture_.backend->assign({kT0}));
-    EXPECT_FALSE(fixture_.backend->seek(kT0, {.offset = 0}));
+    EXPECT_TRUE(fixture_.backend->assign({kT0}));
+    EXPECT_TRUE(fixture_.backend->seek(kT0, {.offset = 0}));
     EXPECT_TRUE(fixture_.poll().empty());
     respond(0);  // opens the session
     EXPECT_EQ(fixture_.poll(), (Offsets{0, 1}));
@@ -64,7 +64,7 @@ TEST_F(FetchAhead, SendsNextFetchBeforeResponseIsComplete) {
 TEST_F(FetchAhead, SeekDiscardsInFlightFetches) {
   arrive(2, 10);
   ASSERT_EQ(pendingCount(), 2U);
-  ASSERT_FALSE(fixture_.backend->seek(kT0, {.offset = 8}));
+  ASSERT_TRUE(fixture_.backend->seek(kT0, {.offset = 8}));
   respond(2);
   respond(4);
   EXPECT_TRUE(fixture_.poll().empty());
@@ -74,18 +74,18 @@ TEST_F(FetchAhead, SeekDiscardsInFlightFetches) {
 
 TEST_F(FetchAhead, PauseBuffersInFlightFetchesUntilResume) {
   arrive(2, 10);
-  ASSERT_FALSE(fixture_.backend->pause({kT0}));
+  ASSERT_TRUE(fixture_.backend->pause({kT0}));
   respond(2);
   respond(4);
   EXPECT_TRUE(fixture_.poll().empty());
-  ASSERT_FALSE(fixture_.backend->resume({kT0}));
+  ASSERT_TRUE(fixture_.backend->resume({kT0}));
   EXPECT_EQ(fixture_.poll(), (Offsets{2, 3, 4, 5}));
 }
 
 TEST_F(FetchAhead, NewAssignmentDiscardsInFlightFetches) {
   arrive(2, 10);
-  ASSERT_FALSE(fixture_.backend->assign({{"t", 1}}));
-  ASSERT_FALSE(fixture_.backend->seek({"t", 1}, {.offset = 0}));
+  ASSERT_TRUE(fixture_.backend->assign({{"t", 1}}));
+  ASSERT_TRUE(fixture_.backend->seek({"t", 1}, {.offset = 0}));
   respond(2);
   respond(4);
   EXPECT_TRUE(fixture_.poll().empty());
@@ -93,7 +93,7 @@ TEST_F(FetchAhead, NewAssignmentDiscardsInFlightFetches) {
 
 TEST_F(FetchAhead, ASeekDoesNotWaitForTheFetchThatTheBrokerHolds) {
   auto held = fixture_.network.take<protocol::FetchRequest>();
-  ASSERT_FALSE(fixture_.backend->seek(kT0, {.offset = 0}));
+  ASSERT_TRUE(fixture_.backend->seek(kT0, {.offset = 0}));
   EXPECT_TRUE(fixture_.poll().empty());
   fixture_.advance(Millis(10));
   auto catchUp = fixture_.network.find<protocol::FetchRequest>();
@@ -114,7 +114,7 @@ TEST_F(FetchAhead, ASeekDoesNotWaitForTheFetchThatTheBrokerHolds) {
 TEST_F(FetchAhead, PollReportsALeaderWithABadCertificate) {
   fixture_.network.take<protocol::FetchRequest>().fail(ErrorCode::TlsFailed);
   EXPECT_EQ(fixture_.pollError().code(), ErrorCode::TlsFailed);
-  ASSERT_FALSE(fixture_.backend->seekToEnd({kT0}));
+  ASSERT_TRUE(fixture_.backend->seekToEnd({kT0}));
   EXPECT_FALSE(fixture_.pollError());
   fixture_.network.take<protocol::ListOffsetsRequest>().fail(ErrorCode::TlsFailed);
   EXPECT_EQ(fixture_.pollError().code(), ErrorCode::TlsFailed);

@@ -342,7 +342,7 @@ struct ConsumerFixture {
     auto thread = std::make_unique<Thread>(*this, *owned);
     driver_ = &thread->driver();
     shared = owned.get();
-    backend.reset(::new NetworkConsumer(settings, std::move(owned), std::move(thread)));
+    backend = std::make_unique<NetworkConsumer>(settings, std::move(owned), std::move(thread));
   }
   ~ConsumerFixture() {
     if (!backend) return;  // a test has moved the backend into a Consumer
@@ -400,6 +400,7 @@ struct ConsumerFixture {
 
   /// Runs the delayed tasks after each `backend->call()`, except for those of a listener or another thread.
   struct Backend : std::unique_ptr<NetworkConsumer> {
+    using unique_ptr::operator=;
     struct Call {
       ~Call() {
         if (isOwn && --backend.depth == 0) backend.fixture.runDelayedTasks();
@@ -459,15 +460,14 @@ struct ConsumerFixture {
     }
   }
   bool isPollable() {
-    TopicPartitions assigned;
-    if (backend->assignment(assigned)) return false;
+    if (!backend->assignment()) return false;
     const MutexLock lock(shared->mutex);
     return shared->subscriptions.type() != SubscriptionType::None;
   }
   /// Polls without waiting, and returns the records' offsets.
   std::vector<std::int64_t> pollOnce(Error* error = nullptr) {
     detail::FetchedRecords out;
-    const Error result = backend->poll(Millis(0), out);
+    const Error result = backend->poll(Millis(0), out).error_or({});
     if (error != nullptr)
       *error = result;
     else

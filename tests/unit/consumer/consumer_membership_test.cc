@@ -47,7 +47,7 @@ struct ConsumerProtocolMember : ConsumerFixture {
   }
   /// Joins, and owns t-0 and t-1 in epoch 1.
   void join() {
-    ASSERT_FALSE(backend->subscribe({"t"}, listener));
+    ASSERT_TRUE(backend->subscribe({"t"}, listener));
     (void)poll();
     (void)respond(1, ById{{kFirstId, {0, 1}}});
     (void)poll();
@@ -84,8 +84,7 @@ struct ConsumerProtocolMember : ConsumerFixture {
     return broker.heartbeats.empty();
   }
   std::int32_t epoch() {
-    ConsumerGroupMetadata member;
-    EXPECT_FALSE(backend->groupMetadata(member));
+    ConsumerGroupMetadata member = valueOrThrow(backend->groupMetadata());
     return member.generationId;
   }
   std::shared_ptr<Listener> listener = std::make_shared<Listener>();
@@ -95,8 +94,8 @@ TEST(InheritedAssignment, LacksTheTopicsOutsideThePattern) {
   for (const bool onBroker : {false, true}) {
     ConsumerProtocolMember member("instance");
     member.createTopic("old", kSecondId);
-    ASSERT_FALSE(onBroker ? member.backend->subscribeOnBroker({"t.*"}, member.listener)
-                          : member.backend->subscribePattern("t.*", member.listener));
+    ASSERT_TRUE(onBroker ? member.backend->subscribeOnBroker({"t.*"}, member.listener)
+                         : member.backend->subscribePattern("t.*", member.listener));
     (void)member.poll();
     (void)member.respond(1, ById{{kFirstId, {0}}, {kSecondId, {0}}});
     (void)member.poll();
@@ -115,7 +114,7 @@ void expectAllFields(const Heartbeat& heartbeat) {
 
 TEST(ConsumerMembership, JoinsInsidePollAndThenSendsOnlyWhatChanges) {
   ConsumerProtocolMember member;
-  ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
+  ASSERT_TRUE(member.backend->subscribe({"t"}, member.listener));
   EXPECT_TRUE(member.isQuiet());
   (void)member.poll();
   const Heartbeat first = member.respond(1, ById{{kFirstId, {0}}});
@@ -131,7 +130,7 @@ TEST(ConsumerMembership, JoinsInsidePollAndThenSendsOnlyWhatChanges) {
   EXPECT_TRUE(member.isQuiet());
   EXPECT_FALSE(member.respondLater(2).topicPartitions);
   EXPECT_EQ(member.epoch(), 2) << "a transaction needs the current epoch";
-  ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
+  ASSERT_TRUE(member.backend->subscribe({"t", "u"}, member.listener));
   (void)member.poll();
   EXPECT_EQ(member.respond(2).subscribedTopicNames, (Lines{"t", "u"}));
 }
@@ -200,10 +199,10 @@ TEST(ConsumerMembership, RejoinAfterFence) {
 TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
   ConsumerProtocolMember member;
   member.broker.holdsGroup = true;
-  ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
+  ASSERT_TRUE(member.backend->subscribe({"t"}, member.listener));
   (void)member.poll();
-  ASSERT_FALSE(member.backend->unsubscribe());
-  ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
+  ASSERT_TRUE(member.backend->unsubscribe());
+  ASSERT_TRUE(member.backend->subscribe({"t"}, member.listener));
   (void)member.poll();
   const Heartbeat join = member.respond(1, ById{{kFirstId, {0}}});
   const Heartbeat leave = member.respond(-1);
@@ -219,9 +218,8 @@ TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
 TEST(ConsumerMembership, NamesNoMemberForATransactionAfterItUnsubscribes) {
   ConsumerProtocolMember member;
   member.join();
-  ASSERT_FALSE(member.backend->unsubscribe());
-  ConsumerGroupMetadata former;
-  ASSERT_FALSE(member.backend->groupMetadata(former));
+  ASSERT_TRUE(member.backend->unsubscribe());
+  ConsumerGroupMetadata former = valueOrThrow(member.backend->groupMetadata());
   EXPECT_EQ(former.generationId, -1);
   EXPECT_EQ(former.memberId, "");
 }
@@ -244,7 +242,7 @@ TEST(ConsumerMembership, AnInterruptedCommitIsNotSentForLostPartitions) {
   member.advance(6min);  // max.poll.interval.ms
   member.delaysTasks = true;
   member.backend->wakeup();
-  EXPECT_EQ(member.backend->commitSync(OffsetMap{{kT0, {.offset = 5}}}, 1h).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(errorCodeOf(member.backend->commitSync(OffsetMap{{kT0, {.offset = 5}}}, 1h)), ErrorCode::Wakeup);
   EXPECT_TRUE(member.broker.commits.empty());
 }
 
@@ -297,7 +295,7 @@ TEST(ConsumerMembership, LooksUpOffsetsWithItsEpoch) {
 TEST(ConsumerMembership, UnknownTopicId) {
   ConsumerProtocolMember member;
   member.join();
-  ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
+  ASSERT_TRUE(member.backend->subscribe({"t", "u"}, member.listener));
   (void)member.poll();
   (void)member.respond(1);
   const int updates = member.metadata.updates_;
@@ -328,7 +326,7 @@ TEST(ConsumerMembership, ReleasesAPartitionThatItNeverResolved) {
 
 TEST(ConsumerMembership, StaticRestart) {
   ConsumerProtocolMember second("instance");
-  ASSERT_FALSE(second.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(second.backend->subscribe({"t"}, {}));
   (void)second.poll();
   EXPECT_EQ(second.respond(0, {}, ErrorCode::UnreleasedInstanceId).instanceId, "instance");
   EXPECT_EQ(second.pollError().code(), ErrorCode::UnreleasedInstanceId);
@@ -358,24 +356,24 @@ TEST(ConsumerMembership, LeavesWhenNoPollComesInTime) {
 
 TEST(ConsumerMembership, ABrokerPatternUsesIdsSoThatItCreatesNoTopic) {
   ConsumerProtocolMember member;
-  ASSERT_FALSE(member.backend->subscribeOnBroker({"t["}, member.listener));
+  ASSERT_TRUE(member.backend->subscribeOnBroker({"t["}, member.listener));
   (void)member.poll();
   (void)member.respond(0, {}, ErrorCode::InvalidRegularExpression);
   EXPECT_EQ(member.pollError().code(), ErrorCode::InvalidRegularExpression);
   (void)member.respondLater(0, {}, ErrorCode::InvalidRegularExpression);
-  ASSERT_FALSE(member.backend->subscribeOnBroker({"t.*"}, member.listener));
+  ASSERT_TRUE(member.backend->subscribeOnBroker({"t.*"}, member.listener));
   EXPECT_FALSE(member.pollError()) << "the error was about the old pattern";
   EXPECT_EQ(member.respondLater(1, ById{{kFirstId, {0}}}).subscribedTopicRegex, "t.*");
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, Lines{"assigned t-0"});
   EXPECT_EQ(member.metadata.ids_, std::vector{kFirstId});
   EXPECT_TRUE(member.metadata.topics_.empty() && !member.metadata.all_);
-  EXPECT_EQ(ConsumerFixture().backend->subscribeOnBroker({"t.*"}, {}).code(), ErrorCode::IllegalState);
+  EXPECT_EQ(errorCodeOf(ConsumerFixture().backend->subscribeOnBroker({"t.*"}, {})), ErrorCode::IllegalState);
 }
 
 TEST(ConsumerMembership, DoesNotRejoinWhenItsPatternMatchesMoreWhileItCloses) {
   ConsumerProtocolMember member;
-  ASSERT_FALSE(member.backend->subscribePattern("t.*", {}));
+  ASSERT_TRUE(member.backend->subscribePattern("t.*", {}));
   (void)member.poll();
   (void)member.respond(1, ById());
   member.driver().close(GroupMembershipOperation::Default, [] {});
@@ -396,16 +394,16 @@ TEST(CloseOptions, DecideWhetherTheMemberLeavesInBothProtocols) {
     const auto instanceId = testCase.isStatic ? std::optional<std::string>("instance") : std::nullopt;
     ConsumerProtocolMember member(instanceId);
     member.join();
-    EXPECT_FALSE(member.backend->close(CloseOptions{.groupMembershipOperation = testCase.operation}));
+    EXPECT_TRUE(member.backend->close(CloseOptions{.groupMembershipOperation = testCase.operation}));
     EXPECT_EQ(member.broker.leavingEpochs, testCase.epochs);
     EXPECT_EQ(member.listener->lines, Lines{"revoked t-0 t-1"});
 
     ConsumerSettings settings;
     settings.group.instanceId = instanceId;
     ConsumerFixture classic(settings);
-    ASSERT_FALSE(classic.backend->subscribe({"t"}, {}));
+    ASSERT_TRUE(classic.backend->subscribe({"t"}, {}));
     (void)classic.poll();
-    EXPECT_FALSE(classic.backend->close(CloseOptions{.groupMembershipOperation = testCase.operation}));
+    EXPECT_TRUE(classic.backend->close(CloseOptions{.groupMembershipOperation = testCase.operation}));
     EXPECT_EQ(classic.broker.left.has_value(), testCase.epochs == std::vector{-1});
   }
 }

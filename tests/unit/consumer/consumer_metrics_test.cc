@@ -22,7 +22,7 @@ class ConsumerMetricsTest : public ::testing::Test {
   /// Reads the metrics on another thread. A partition's number follows the name, as in "records-lag 0".
   std::map<std::string, double> read() {
     Metrics metrics;
-    std::thread([&] { EXPECT_FALSE(fixture.backend->metrics(metrics)); }).join();
+    std::thread([&] { metrics = valueOrThrow(fixture.backend->metrics()); }).join();
     std::map<std::string, double> values;
     for (const Metric& metric : metrics)
       values[metric.tags.size() == 1 ? metric.name : metric.name + " " + metric.tags.back().second] = metric.value;
@@ -39,8 +39,8 @@ class ConsumerMetricsTest : public ::testing::Test {
 TEST_F(ConsumerMetricsTest, CountsRecordsAndFetches) {
   EXPECT_TRUE(std::isnan(value("fetch-latency-avg")));
   fixture.broker.append(kT0, 4);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 2}));
   pollUntilRecords();
   EXPECT_EQ(value("records-consumed-total"), 2);
   EXPECT_GT(value("bytes-consumed-total"), 0);
@@ -54,7 +54,7 @@ TEST_F(ConsumerMetricsTest, AStuckConsumerKeepsReportingItsLag) {
   EXPECT_EQ(value("last-poll-seconds-ago"), -1);
   EXPECT_EQ(value("last-heartbeat-seconds-ago"), -1);
   fixture.broker.append(kT0, 10);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, nullptr));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, nullptr));
   pollUntilRecords();
   ASSERT_EQ(fixture.poll().size(), 2U);
   EXPECT_EQ(value("records-lag 0"), 6);
@@ -74,7 +74,7 @@ TEST_F(ConsumerMetricsTest, ARebalanceSpansItsFailedAttemptsAndDropsRevokedSerie
   fixture.broker.append(kT1, 3);
   const auto listener = std::make_shared<Listener>();
   listener->inRevoked = [&] { EXPECT_EQ(value("assigned-partitions"), 1); };
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   pollUntilRecords();
   EXPECT_EQ(value("records-lag 0"), 0);
   fixture.broker.assignment = {kT1};
@@ -96,12 +96,12 @@ TEST_F(ConsumerMetricsTest, ARebalanceSpansItsFailedAttemptsAndDropsRevokedSerie
 }
 
 TEST_F(ConsumerMetricsTest, ACommitIsTimedAndStillReportedAfterClose) {
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.broker.holdsCommits = true;
-  ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {.offset = 0}}}, nullptr));
+  ASSERT_TRUE(fixture.backend->commitAsync(OffsetMap{{kT0, {.offset = 0}}}, nullptr));
   fixture.broker.holdsCommits = false;
   fixture.advance(40ms);
-  ASSERT_FALSE(fixture.backend->close(Millis(0)));
+  ASSERT_TRUE(fixture.backend->close(Millis(0)));
   EXPECT_EQ(value("commit-total"), 1);
   EXPECT_EQ(value("commit-latency-max"), 40);
 }

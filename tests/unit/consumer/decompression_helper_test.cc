@@ -161,7 +161,7 @@ TEST(PollOfACompressedBacklog, UsesTheIoThreadUnlessItsMemoryIsRationed) {
     for (record::BatchReader reader(Buffer::unowned(backlog.bytes)); !reader.rest().empty();)
       fixture.broker.logs[kT0].push_back((*reader.next())->bytes());
     fixture.broker.ends[kT0] = 10;
-    ASSERT_FALSE(fixture.backend->assign({kT0}));
+    ASSERT_TRUE(fixture.backend->assign({kT0}));
     if (isRationed) ParallelAccess(*fixture.backend).setFetchLimit(1'000'000);
     fixture.prefetch();
     fixture.isBusy = true;

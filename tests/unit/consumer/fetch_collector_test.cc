@@ -1,8 +1,6 @@
 // What one poll takes from the buffer, and whose turn comes next.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
+#include "base/format.h"
 #include "consumer_fixture.h"
 
 namespace klamm::consumer {
@@ -14,7 +12,7 @@ using compress::CompressionType;
 /// Reads t-0 to t-2 without a group. The test adds records to its buffer.
 struct BufferedReader : ConsumerFixture {
   explicit BufferedReader(std::size_t maxPollRecords) : ConsumerFixture(settingsWith(maxPollRecords), /*group=*/false) {
-    EXPECT_FALSE(backend->assign({kT0, kT1, {"t", 2}}));
+    EXPECT_TRUE(backend->assign({kT0, kT1, {"t", 2}}));
     prefetch();
   }
   static ConsumerSettings settingsWith(std::size_t maxPollRecords) {
@@ -35,13 +33,14 @@ struct BufferedReader : ConsumerFixture {
   /// Polls, and returns each partition's offsets, as in "t-0 3-5, t-1 0-0".
   std::string take(const detail::PollOptions& options = {}) {
     detail::FetchedRecords out;
-    if (const Error error = backend->poll(0ms, out, options)) return std::string(errorName(error.code()));
+    if (const Status polled = backend->poll(0ms, out, options); !polled)
+      return std::string(errorName(polled.error().code()));
     std::vector<std::string> runs;
     for (const detail::PartitionRun& run : out.partitions) {
       EXPECT_EQ(run.count, static_cast<std::size_t>(run.next.offset - run.from));
-      runs.push_back(fmt::format("{} {}-{}", run.partition->toString(), run.from, run.next.offset - 1));
+      runs.push_back(formatted("{} {}-{}", run.partition->toString(), run.from, run.next.offset - 1));
     }
-    return fmt::format("{}", fmt::join(runs, ", "));
+    return joinedWith(runs, ", ");
   }
 };
 
@@ -56,8 +55,8 @@ TEST(PollOfATrickle, ReturnsAllThatWasPutBackButNothingNewer) {
   for (int i = 0; i < 6; ++i) reader.arrive(i % 2, {});
   EXPECT_EQ(reader.take({.onlyTakes = true}), "t-0 0-2, t-1 0-2");
   reader.arrive(2, {});
-  ASSERT_FALSE(reader.backend->putBack(kT1, {.offset = 0}));
-  ASSERT_FALSE(reader.backend->putBack(kT0, {.offset = 1}));
+  ASSERT_TRUE(reader.backend->putBack(kT1, {.offset = 0}));
+  ASSERT_TRUE(reader.backend->putBack(kT0, {.offset = 1}));
   EXPECT_EQ(reader.take({.onlyTakes = true}), "t-0 1-2, t-1 0-2");
   EXPECT_EQ(reader.take({.onlyTakes = true}), "t-2 0-0");
 }

@@ -59,9 +59,9 @@ class GrowingFetches : public ::testing::Test {
     settings.fetch = {.maxBytes = maxBytes, .partitionMaxBytes = 1000, .growthBudget = budget};
     fixture_.emplace(settings, false);
     fixture_->broker.silent = true;
-    EXPECT_FALSE(fixture_->backend->assign({kT0, {"t", 1}}));
-    EXPECT_FALSE(fixture_->backend->seek(kT0, {.offset = 0}));
-    EXPECT_FALSE(fixture_->backend->seek({"t", 1}, {.offset = 0}));
+    EXPECT_TRUE(fixture_->backend->assign({kT0, {"t", 1}}));
+    EXPECT_TRUE(fixture_->backend->seek(kT0, {.offset = 0}));
+    EXPECT_TRUE(fixture_->backend->seek({"t", 1}, {.offset = 0}));
     EXPECT_TRUE(fixture_->poll().empty());
   }
   ~GrowingFetches() override { take().fail(ErrorCode::Closed); }

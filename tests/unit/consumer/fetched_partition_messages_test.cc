@@ -1,10 +1,10 @@
 // Message formats v0 and v1. The sound ones were written by Kafka's own classes.
 
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <klamm/consumer_records.h>
 
+#include "base/format.h"
 #include "batches.h"
 #include "consumer/fetch/fetched_partition.h"
 #include "record/message_set.h"
@@ -29,7 +29,7 @@ class OldFormats : public ::testing::Test {
       detail::FetchedRecords out;
       if (const Status status = fetched->take(2, out); !status) return text + status.error().message();
       for (const auto& record : recordsOf(std::move(out))) {
-        text += fmt::format("{} {}={}; ", record.offset, record.key.value_or("null"), record.value.value_or("null"));
+        text += formatted("{} {}={}; ", record.offset, record.key.value_or("null"), record.value.value_or("null"));
         times.emplace_back(record.timestampType, record.timestamp);
       }
     }
@@ -91,7 +91,7 @@ TEST_F(OldFormats, TimestampsComeFromTheMessageOrItsWrapper) {
 TEST_F(OldFormats, AMixedLogMayEndAnywhere) {
   const Buffer first = makeBatch({.baseOffset = 99, .valueSize = 2});
   const Buffer log = joined({first, fromHex(golden::kV0None), makeBatch({.baseOffset = 106, .valueSize = 2})});
-  const std::string all = fmt::format("99 k99=99; {}106 k106=10; ", kAll);
+  const std::string all = formatted("99 k99=99; {}106 k106=10; ", kAll);
   EXPECT_EQ(read(log), all);
   for (std::size_t size = first.size(); size < log.size(); ++size) {
     EXPECT_THAT(all, ::testing::StartsWith(read(log.slice(0, size)))) << size;
@@ -102,7 +102,7 @@ TEST_F(OldFormats, AMixedLogMayEndAnywhere) {
 
 TEST_F(OldFormats, CrcsAreCheckedOnRequest) {
   const Buffer log = joined({fromHex(golden::kV1None), message(106, 1, asBytes("x"))});
-  EXPECT_THAT(read(log), ::testing::StartsWith(fmt::format("{}reading t-0 at offset 106: message", kAll)));
+  EXPECT_THAT(read(log), ::testing::StartsWith(formatted("{}reading t-0 at offset 106: message", kAll)));
   EXPECT_EQ(read(log, 106, /*checkCrcs=*/false), "106 =x; ");
   const Buffer wrapped = wrapper(7, 1, {message(0, 1, {})});
   EXPECT_FALSE(record::convertMessages(wrapped, /*checkCrcs=*/true, 1000));

@@ -97,9 +97,9 @@ TEST_F(IdlePartitions, FullLookFindsAChangeWithoutAMark) {
 TEST(IdleConsumer, TimerFindsAChangeWithoutAMarkWhileNoFetchIsInFlight) {
   ConsumerFixture fixture{ConsumerSettings(), /*group=*/false};
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 0}));
-  ASSERT_FALSE(fixture.backend->pause({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 0}));
+  ASSERT_TRUE(fixture.backend->pause({kT0}));
   ASSERT_TRUE(fixture.poll().empty());
   {
     const MutexLock lock(fixture.shared->mutex);

@@ -27,13 +27,13 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   const TopicPartition partition{"t", 0};
   fixture.broker.logs[partition].push_back(makeBatch({.count = 5000, .codec = codec}));
   fixture.broker.ends[partition] = 5000;
-  EXPECT_FALSE(fixture.backend->assign({partition}));
+  EXPECT_TRUE(fixture.backend->assign({partition}));
   for (int warm = 0; warm < 3; ++warm) EXPECT_EQ(fixture.poll().size(), perPoll);
   const std::size_t before = allocationCount();
   std::size_t bytes = 0;
   {
     detail::SharedResult out;
-    EXPECT_FALSE(fixture.backend->poll(Millis(0), out));
+    EXPECT_TRUE(fixture.backend->poll(Millis(0), out));
     const ByteRecords records(std::move(out));
     EXPECT_EQ(records.count(), perPoll);
     for (const auto& record : records) {
@@ -67,8 +67,8 @@ std::size_t allocationsOfHeldFetch(int pausedTopics) {
   }
   const TopicPartitions paused = partitions;
   partitions.push_back({"t", 0});
-  EXPECT_FALSE(fixture.backend->assign(partitions));
-  EXPECT_FALSE(fixture.backend->pause(paused));
+  EXPECT_TRUE(fixture.backend->assign(partitions));
+  EXPECT_TRUE(fixture.backend->pause(paused));
   fixture.prefetch();
   fixture.isBusy = true;
   EXPECT_EQ(fixture.poll().size(), 2U);
@@ -89,7 +89,7 @@ TEST(ConsumerAllocations, HeldFetchDoesNotDependOnIdleTopics) {
 
 TEST(ConsumerAllocations, AFailedIoThreadStopsWatchingTheMetadata) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.poll();
   auto waiters = std::exchange(fixture.metadata.waiters_, {});
   ASSERT_EQ(waiters.size(), 1U);
@@ -141,7 +141,7 @@ bool readsEverythingDespiteFailure(int poll, int allocation) {
   const std::string when = "allocation " + std::to_string(allocation) + " of poll " + std::to_string(poll);
   SoleMember member;
   ConsumerFixture& fixture = member.fixture;
-  EXPECT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  EXPECT_TRUE(fixture.backend->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < poll + 10; ++n) {
     ConsumerRecords<Bytes, Bytes> records;

@@ -13,10 +13,10 @@ TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
   settings.fetch.partitionMaxBytes = 10;
   ConsumerFixture fixture(settings, /*group=*/false);
   fixture.broker.append(kT0, 100);
-  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
+  ASSERT_TRUE(fixture.backend->assign({kT0, kT1}));
   fixture.prefetch();  // the buffer is over its limit, so fetching pauses until it is read
   fixture.broker.append(kT1, 1);
-  ASSERT_FALSE(fixture.backend->pause({kT0}));
+  ASSERT_TRUE(fixture.backend->pause({kT0}));
   EXPECT_EQ(fixture.poll(), Offsets{0}) << "should return the record from t-1";
 }
 
@@ -24,7 +24,7 @@ TEST(Assignment, FetchAfterResetUsesLeaderEpochNotRecordEpoch) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.metadata.setTopic("t", 1, ErrorCode::None, 9);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   (void)fixture.poll();
   auto reset = fixture.network.find<protocol::ListOffsetsRequest>();
   ASSERT_TRUE(reset);
@@ -43,7 +43,7 @@ TEST(Assignment, PartitionsLostWhileAwaitingRevocationAreReportedAsLost) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.advance(3000ms);  // revocation is due, but the application is busy
@@ -59,26 +59,25 @@ TEST(Assignment, EveryRebalanceStartsWithARevocationEvenWithoutPartitions) {
   ConsumerFixture fixture(earliest());
   fixture.broker.assignment = {};
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.advance(3000ms);
   (void)fixture.poll();
   (void)fixture.poll();
-  ASSERT_FALSE(fixture.backend->unsubscribe());
+  ASSERT_TRUE(fixture.backend->unsubscribe());
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned", "revoked", "assigned"}));
 }
 
 TEST(Assignment, AssignForgetsTheFormerMember) {
   ConsumerFixture fixture(earliest());
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
-  ASSERT_FALSE(fixture.backend->unsubscribe());
-  ConsumerGroupMetadata metadata;
-  ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
+  ASSERT_TRUE(fixture.backend->unsubscribe());
+  ConsumerGroupMetadata metadata = valueOrThrow(fixture.backend->groupMetadata());
   EXPECT_EQ(metadata.memberId, "m1");
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  metadata = valueOrThrow(fixture.backend->groupMetadata());
   EXPECT_EQ(metadata.memberId, "");
 }
 
@@ -86,7 +85,7 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   protocol::JoinGroupResponse joined;
   joined.generationId = 1;
@@ -97,8 +96,8 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   auto sync = fixture.network.find<protocol::SyncGroupRequest>();
   ASSERT_TRUE(sync);
   fixture.isBusy = true;
-  ASSERT_FALSE(fixture.backend->unsubscribe());
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->unsubscribe());
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   protocol::SyncGroupResponse assignment;
   assignment.assignment = *encodeAssignment({.partitions = {kT0}});
   sync.respond(assignment);  // the I/O thread does not know yet that the subscription ended
@@ -113,14 +112,14 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
 TEST(Assignment, UnsubscribedTopicReturnsNoRecords) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.append(kT0, 2);
   fixture.run();
   fixture.isBusy = true;  // delays the update to the group
-  ASSERT_FALSE(fixture.backend->subscribe({"other"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"other"}, {}));
   EXPECT_TRUE(fixture.poll().empty());
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   fixture.runPostedTasks();
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3})) << "the partition was never revoked";
@@ -131,10 +130,10 @@ TEST(Assignment, AssignAutoCommitsReplacedPartitionsIfCommitIsDue) {
   settings.autoCommitInterval = 5s;
   ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.advance(5s);
-  ASSERT_FALSE(fixture.backend->assign({kT1}));
+  ASSERT_TRUE(fixture.backend->assign({kT1}));
   ASSERT_EQ(fixture.broker.commits.size(), 1U);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2);
 }
@@ -143,14 +142,14 @@ TEST(Assignment, AssignAutoCommitsReplacedPartitionsIfCommitIsDue) {
 TEST(Assignment, ReportsLagOfIdlePartitionAfterReassignment) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 5U);
-  ASSERT_FALSE(fixture.backend->assign({kT1}));
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 5}));
-  std::optional<std::int64_t> lag;
-  ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));  // requests the lag unless it is already known
-  ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));
+  ASSERT_TRUE(fixture.backend->assign({kT1}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 5}));
+  std::optional<std::int64_t> lag =
+      valueOrThrow(fixture.backend->currentLag(kT0));  // requests the lag unless it is already known
+  lag = valueOrThrow(fixture.backend->currentLag(kT0));
   EXPECT_EQ(lag, 0);
 }
 

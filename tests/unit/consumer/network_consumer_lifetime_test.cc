@@ -92,7 +92,8 @@ TEST_F(ConsumerLifetime, ExitInsideALoopCommitsNoUnhandledRecord) {
     static auto* member = new ConsumerFixture(std::move(settings));
     static_cast<void>(std::atexit([] { std::_Exit(static_cast<int>(member->broker.committed[kT0].offset)); }));
     thread_local std::optional<TextConsumer> consumer;
-    consumer.emplace(start(*member, {.onPartitionsRevoked = [](const auto&) { consumer->commitSync(); }}));
+    static TextConsumer* closing = nullptr;  // the optional counts as empty while it destroys its value
+    closing = &consumer.emplace(start(*member, {.onPartitionsRevoked = [](const auto&) { closing->commitSync(); }}));
     for (const auto& record : records) {
       if (record.offset == 2) std::exit(9);
     }

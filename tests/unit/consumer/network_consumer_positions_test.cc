@@ -9,22 +9,22 @@ using namespace std::chrono_literals;
 using Offsets = std::vector<std::int64_t>;
 
 std::int64_t positionOf(ConsumerFixture& fixture, const TopicPartition& partition) {
-  std::int64_t position = -1;
-  EXPECT_FALSE(fixture.backend->position(partition, {}, position));
-  return position;
+  return valueOrThrow(fixture.backend->position(partition, {}));
 }
 
 TEST(Laziness, NothingIsRequestedBeforeTheFirstPoll) {
-  const std::function<Error(NetworkConsumer&)> starts[] = {
+  const std::function<Status(NetworkConsumer&)> starts[] = {
       [](NetworkConsumer& backend) { return backend.subscribe({"t"}, {}); },
       [](NetworkConsumer& backend) { return backend.subscribePattern("t", {}); },
       [](NetworkConsumer& backend) { return backend.assign({kT0}); },
-      [](NetworkConsumer& backend) { return backend.assign({kT0}) ? Error() : backend.seek(kT0, {.offset = 1}); },
-      [](NetworkConsumer& backend) { return backend.assign({kT0}) ? Error() : backend.seekToEnd({}); }};
+      [](NetworkConsumer& backend) {
+        return backend.assign({kT0}).and_then([&] { return backend.seek(kT0, {.offset = 1}); });
+      },
+      [](NetworkConsumer& backend) { return backend.assign({kT0}).and_then([&] { return backend.seekToEnd({}); }); }};
   for (const auto& start : starts) {
     ConsumerFixture fixture(earliest());
     fixture.broker.silent = true;
-    ASSERT_FALSE(start(*fixture.backend));
+    ASSERT_TRUE(start(*fixture.backend));
     fixture.metadata.setTopic("t", 4);
     fixture.advance(1s);
     EXPECT_TRUE(fixture.network.pending().empty());
@@ -36,9 +36,8 @@ TEST(Laziness, TheFirstPollStartsAtTheOffsetThatIsCommittedThen) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 4);
   fixture.broker.committed[kT0] = {1, {}, ""};
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  OffsetMap committed;
-  ASSERT_FALSE(fixture.backend->committed({kT0}, {}, committed));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  OffsetMap committed = valueOrThrow(fixture.backend->committed({kT0}, {}));
   EXPECT_EQ(committed.at(kT0).offset, 1);
   fixture.broker.committed[kT0] = {3, {}, ""};
   EXPECT_EQ(fixture.poll(), Offsets{3});
@@ -56,14 +55,14 @@ TEST(Laziness, PositionsAreLookedUpAfterTheListenerHasReturned) {
   };
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 4);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, std::make_shared<Fencing>(fixture)));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, std::make_shared<Fencing>(fixture)));
   EXPECT_EQ(fixture.poll(), Offsets{3});
 }
 
 TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
-  ASSERT_FALSE(fixture.backend->seekToEnd({}));
+  ASSERT_TRUE(fixture.backend->assign({kT0, kT1}));
+  ASSERT_TRUE(fixture.backend->seekToEnd({}));
   fixture.run();
   fixture.broker.append(kT0, 2);
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;  // the next fetch clears it
@@ -76,7 +75,7 @@ TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
 TEST(Laziness, AFailedLookupIsRepeatedOnlyByTheNextPoll) {
   ConsumerFixture fixture({}, /*group=*/false);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.network.take<protocol::ListOffsetsRequest>().fail(ErrorCode::NetworkException);
   fixture.advance(1s);
@@ -93,7 +92,7 @@ struct RecreatedTopicFixture : ConsumerFixture {
     metadata.setTopic("t", 1);
     broker.append(kT0, 3);
     broker.committed[kT0] = {0, {}, ""};
-    EXPECT_FALSE(subscribes ? backend->subscribe({"t"}, {}) : backend->assign({kT0}));
+    EXPECT_TRUE(subscribes ? backend->subscribe({"t"}, {}) : backend->assign({kT0}));
     EXPECT_EQ(poll().size(), 3U);
     broker.append(kT0, 2);
     run();
@@ -116,18 +115,18 @@ struct RecreatedTopicFixture : ConsumerFixture {
 TEST(RecreatedTopic, IsReadFromItsStartAndGetsNoCommitOfTheOldPosition) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.recreate();
-  EXPECT_FALSE(fixture.backend->commitSync({}, {}));
-  EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
+  EXPECT_TRUE(fixture.backend->commitSync({}, {}));
+  EXPECT_TRUE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
   EXPECT_TRUE(fixture.broker.commits.empty());
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
-  EXPECT_FALSE(fixture.backend->commitSync({}, {}));
+  EXPECT_TRUE(fixture.backend->commitSync({}, {}));
   EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 4);
 }
 
 TEST(RecreatedTopic, ACommitNamesTheTopicThatWasRead) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->commitAsync({}, {}));
+  ASSERT_TRUE(fixture.backend->commitAsync({}, {}));
   auto commit = fixture.network.find<protocol::OffsetCommitRequest>();
   ASSERT_TRUE(commit);
   EXPECT_GE(commit.options().maxVersion, 10) << "older versions have no topic ids";
@@ -139,13 +138,13 @@ TEST(RecreatedTopic, FailsEveryPollUntilASeekIfThereIsNoResetPolicy) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::None);
   fixture.recreate();
   for (int polls = 0; polls < 3; ++polls) EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 2}));
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
 }
 
 TEST(RecreatedTopic, KeepsASeekThatWasMadeBeforeTheMetadataArrived) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest);
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 2}));
   fixture.recreate();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
 }
@@ -163,7 +162,7 @@ TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
 TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
   fixture.broker.committed.clear();
-  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  ASSERT_TRUE(fixture.backend->enforceRebalance({}));
   for (int polls = 0; polls < 3; ++polls) EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
@@ -172,14 +171,14 @@ TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
 TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest, /*subscribes=*/true);
   fixture.isBusy = true;
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
   fixture.runPostedTasks();
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
-  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  ASSERT_TRUE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
@@ -191,7 +190,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
 
 TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
-  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  ASSERT_TRUE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
@@ -206,10 +205,10 @@ TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
 TEST(RecreatedTopic, ContinuesAtAnotherMembersCommitThatEqualsOurOldPosition) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
   fixture.broker.assignment = {};
-  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  ASSERT_TRUE(fixture.backend->enforceRebalance({}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.broker.assignment = {kT0};
-  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  ASSERT_TRUE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
@@ -232,9 +231,9 @@ TEST(RecreatedTopic, ASeekBackToAPolledRecordDoesNotCarryItsOffsetOver) {
   for (const bool seeksFirst : {true, false}) {
     RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
     if (!seeksFirst) fixture.recreate();
-    ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2, .leaderEpoch = 5}));
+    ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 2, .leaderEpoch = 5}));
     if (seeksFirst) fixture.recreate();
-    EXPECT_FALSE(fixture.backend->commitSync({}, {}));
+    EXPECT_TRUE(fixture.backend->commitSync({}, {}));
     EXPECT_TRUE(fixture.broker.commits.empty());
     EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
   }
@@ -244,7 +243,7 @@ TEST(RecreatedTopic, GetsNoLateCommitOfAnOldOffset) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.recreate();
   EXPECT_EQ(positionOf(fixture, kT0), 0);
-  EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
+  EXPECT_TRUE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
   EXPECT_TRUE(fixture.broker.commits.empty());
 }
 
@@ -259,8 +258,8 @@ TEST(NewTopicId, KeepsThePositionIfTheLastBatchIsStillThere) {
 
 TEST(NewTopicId, KeepsThePositionAcrossARebalance) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
-  ASSERT_FALSE(fixture.backend->commitSync({}, {}));
-  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  ASSERT_TRUE(fixture.backend->commitSync({}, {}));
+  ASSERT_TRUE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.changeId();
@@ -275,8 +274,8 @@ TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
   fixture.changeId();
   Error once;
   std::optional<Error> retried;
-  ASSERT_FALSE(fixture.backend->commitAsync({}, [&](const OffsetMap&, const Error& error) { once = error; }));
-  ASSERT_FALSE(fixture.backend->commitWithRetries({}, {}, [&](const Error& error) { retried = error; }));
+  ASSERT_TRUE(fixture.backend->commitAsync({}, [&](const OffsetMap&, const Error& error) { once = error; }));
+  ASSERT_TRUE(fixture.backend->commitWithRetries({}, {}, [&](const Error& error) { retried = error; }));
   fixture.network.find<protocol::FetchRequest>().fail(ErrorCode::NetworkException);
   EXPECT_TRUE(fixture.poll().empty());
   EXPECT_EQ(once.code(), ErrorCode::RetriableCommitFailed);
@@ -297,9 +296,9 @@ TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
 TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
   for (const bool seeksFirst : {true, false}) {
     RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
-    ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
+    ASSERT_TRUE(fixture.backend->holdForTransactions(/*holds=*/true));
     if (!seeksFirst) fixture.recreate();
-    ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
+    ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 2}));
     if (seeksFirst) fixture.recreate();
     EXPECT_EQ(positionOf(fixture, kT0), 0);
   }
@@ -308,14 +307,13 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
 TEST(NewTopicId, AbortsOnlyTheTransactionThatWasOpenWhenItArrived) {
   for (const bool isDecided : {false, true}) {
     RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
-    ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
-    ConsumerGroupMetadata member;
-    EXPECT_FALSE(fixture.backend->groupMetadata(member));
+    ASSERT_TRUE(fixture.backend->holdForTransactions(/*holds=*/true));
+    ConsumerGroupMetadata member = valueOrThrow(fixture.backend->groupMetadata());
     fixture.broker.silent = !isDecided;
     fixture.recreate();
-    EXPECT_TRUE(fixture.backend->groupMetadata(member).abortable());
+    EXPECT_TRUE(fixture.backend->groupMetadata().error_or({}).abortable());
     EXPECT_TRUE(fixture.poll().empty());
-    EXPECT_FALSE(fixture.backend->groupMetadata(member));
+    member = valueOrThrow(fixture.backend->groupMetadata());
   }
 }
 
@@ -335,13 +333,12 @@ TEST(NewTopicId, StartsAgainIfNoBatchWasRead) {
   fixture.metadata.topicId_ = Uuid{1, 1};
   fixture.metadata.setTopic("t", 1);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.expireFetches();
   fixture.metadata.topicId_ = Uuid{2, 2};
   fixture.metadata.setTopic("t", 1);
-  std::int64_t unchecked = -1;
-  EXPECT_EQ(fixture.backend->position(kT0, 0ms, unchecked).code(), ErrorCode::RequestTimedOut);
+  EXPECT_EQ(errorCodeOf(fixture.backend->position(kT0, 0ms)), ErrorCode::RequestTimedOut);
   fixture.run();
   EXPECT_EQ(positionOf(fixture, kT0), 0);
 }
@@ -353,7 +350,7 @@ struct UnconfirmedIdFixture : ConsumerFixture {
     broker.append(kT0, 2);  // an equal batch in another partition proves nothing
     broker.append(kT1, 2);
     broker.committed[kT1] = {hasReadBatch ? 0 : 2, {}, ""};
-    EXPECT_FALSE(backend->assign({kT1}));
+    EXPECT_TRUE(backend->assign({kT1}));
     poll();
     expireFetches();
     showTopic({9, 9}, partitions);
@@ -374,7 +371,7 @@ TEST(NewTopicId, ThatNoLeaderAcceptsCostsNeitherThePositionNorItsCommit) {
     response.responses.emplace_back().partitions.emplace_back().errorCode = ErrorCode::UnknownTopicId;
     check.respond(response);
     EXPECT_TRUE(fixture.poll().empty());
-    ASSERT_FALSE(fixture.backend->commitWithRetries({}, {}, [](const Error& error) { EXPECT_FALSE(error); }));
+    ASSERT_TRUE(fixture.backend->commitWithRetries({}, {}, [](const Error& error) { EXPECT_FALSE(error); }));
     fixture.showTopic({1, 1}, 2);
     fixture.run();
     ASSERT_EQ(fixture.broker.commits.size(), 1U);
@@ -412,7 +409,7 @@ TEST(RecreatedTopic, AnIdlePartitionWithoutALeaderHoldsUpNoCommit) {
   fixture.showTopic({9, 9}, 2);
   check.respond({});
   bool hasSucceeded = false;
-  ASSERT_FALSE(fixture.backend->commitWithRetries({}, {}, [&](const Error& error) { hasSucceeded = !error; }));
+  ASSERT_TRUE(fixture.backend->commitWithRetries({}, {}, [&](const Error& error) { hasSucceeded = !error; }));
   fixture.poll();
   EXPECT_TRUE(hasSucceeded);
   EXPECT_TRUE(fixture.broker.commits.empty());
@@ -420,7 +417,7 @@ TEST(RecreatedTopic, AnIdlePartitionWithoutALeaderHoldsUpNoCommit) {
 
 TEST(RecreatedTopic, APartitionThatIsGoneGetsNoCommitAndHoldsUpNone) {
   UnconfirmedIdFixture fixture(/*hasReadBatch=*/true, /*partitions=*/1);
-  EXPECT_FALSE(fixture.backend->commitSync({}, {}));
+  EXPECT_TRUE(fixture.backend->commitSync({}, {}));
   EXPECT_TRUE(fixture.broker.commits.empty());
   fixture.showTopic({9, 9}, 2);
   EXPECT_EQ(positionOf(fixture, kT1), 0);
@@ -443,7 +440,7 @@ void expectALowerEpochToStopTheFetches(Uuid topicId) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.metadata.topicId_ = topicId;
   fixture.metadata.setTopic("t", 4);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(positionOf(fixture, kT0), 0);
   fixture.broker.silent = true;
   fixture.metadata.setTopic("t", 4, ErrorCode::None, /*epoch=*/4);
@@ -460,16 +457,14 @@ TEST(StaleMetadata, ALowerEpochStopsTheFetchesWithoutTopicIds) { expectALowerEpo
 
 TEST(Lag, ALateFetchResponseDoesNotLowerTheEnd) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.poll();
   fixture.clock.advance(1ms);
   fixture.broker.ends[kT0] = 1000;
-  std::map<TopicPartition, std::int64_t> ends;
-  ASSERT_FALSE(fixture.backend->endOffsets({kT0}, {}, ends));
+  std::map<TopicPartition, std::int64_t> ends = valueOrThrow(fixture.backend->endOffsets({kT0}, {}));
   fixture.broker.ends[kT0] = 0;
   fixture.broker.expireFetches(fixture.network);
-  std::optional<std::int64_t> lag;
-  ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));
+  std::optional<std::int64_t> lag = valueOrThrow(fixture.backend->currentLag(kT0));
   EXPECT_EQ(lag, 1000);
 }
 

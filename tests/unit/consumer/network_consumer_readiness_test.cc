@@ -22,9 +22,9 @@ using Codes = std::vector<ErrorCode>;
 struct LoopMember : ConsumerFixture {
   explicit LoopMember(bool autoCommit = false) : ConsumerFixture(settingsWith(autoCommit)) {
     clock.advance(systemClock().now().time_since_epoch() + 24h);
-    EXPECT_FALSE(backend->readyDescriptor(descriptor));
+    descriptor = valueOrThrow(backend->readyDescriptor());
     EXPECT_FALSE(isReady()) << "poll() would throw without a subscription";
-    EXPECT_FALSE(backend->subscribe({"t"}, listener));
+    EXPECT_TRUE(backend->subscribe({"t"}, listener));
     serve();
     EXPECT_EQ(std::exchange(listener->lines, {}), Lines{"assigned t-0"});
   }
@@ -69,7 +69,7 @@ struct LoopMember : ConsumerFixture {
   /// Polls as asyncPoll() does. The application has seen the result if `reads`.
   std::size_t pollAsync(bool reads = true, Millis timeout = Millis::max()) {
     detail::SharedResult out;
-    EXPECT_FALSE(backend->poll(0ms, out, {.isAsync = true, .readyWithin = timeout}));
+    EXPECT_TRUE(backend->poll(0ms, out, {.isAsync = true, .readyWithin = timeout}));
     if (!out) return 0;
     if (reads) out->noteSeen();
     return out->fetched.count;
@@ -77,7 +77,7 @@ struct LoopMember : ConsumerFixture {
   /// Polls, and leaves the loop with this offset in hand.
   void leaveLoopAt(std::int64_t offset) {
     detail::SharedResult out;
-    EXPECT_FALSE(backend->poll(0ms, out));
+    EXPECT_TRUE(backend->poll(0ms, out));
     const ConsumerRecords<BytesView, BytesView> records(std::move(out));
     for (const auto& record : records) {
       if (record.offset == offset) return;
@@ -85,7 +85,7 @@ struct LoopMember : ConsumerFixture {
     ADD_FAILURE() << "the poll has not returned that record";
   }
   void extendRevocations() {
-    listener->inRevoked = [this] { EXPECT_FALSE(backend->extendRevocation(token)); };
+    listener->inRevoked = [this] { token = valueOrThrow(backend->extendRevocation()); };
   }
   void startExtendedRebalance() {
     extendRevocations();
@@ -97,7 +97,7 @@ struct LoopMember : ConsumerFixture {
     return [this](const Error& error) { results.push_back(error.code()); };
   }
   void startClose() {
-    EXPECT_FALSE(backend->closeAsync({}, [this](const Error&) { EXPECT_FALSE(std::exchange(isClosed, true)); }));
+    EXPECT_TRUE(backend->closeAsync({}, [this](const Error&) { EXPECT_FALSE(std::exchange(isClosed, true)); }));
     serve();
   }
 
@@ -128,23 +128,23 @@ TEST(Readiness, APollThatLeavesRecordsSignalsAgain) {
 TEST(Readiness, CallsBetweenPollsSignalTheirWork) {
   LoopMember member;
   member.produce(3);
-  ASSERT_FALSE(member.backend->pause({kT0}));
+  ASSERT_TRUE(member.backend->pause({kT0}));
   EXPECT_FALSE(member.isReady());
-  ASSERT_FALSE(member.backend->resume({kT0}));
+  ASSERT_TRUE(member.backend->resume({kT0}));
   EXPECT_EQ(member.serve(), 3U);
-  ASSERT_FALSE(member.backend->seekToBeginning({}));
+  ASSERT_TRUE(member.backend->seekToBeginning({}));
   EXPECT_TRUE(member.isReady());
   member.serve();
   member.backend->wakeup();
-  ASSERT_FALSE(member.backend->pause({}));  // must not take the signal back
+  ASSERT_TRUE(member.backend->pause({}));  // must not take the signal back
   EXPECT_TRUE(member.isReady());
   EXPECT_EQ(member.pollError().code(), ErrorCode::Wakeup);
 }
 
 TEST(Readiness, UnsubscribingSignalsUntilAPollHasFailed) {
   LoopMember member;
-  ASSERT_FALSE(member.backend->unsubscribe());
-  ASSERT_FALSE(member.backend->pause({}));  // must not take the signal back
+  ASSERT_TRUE(member.backend->unsubscribe());
+  ASSERT_TRUE(member.backend->pause({}));  // must not take the signal back
   EXPECT_TRUE(member.isReady());
   EXPECT_EQ(member.pollError().code(), ErrorCode::IllegalState);
   EXPECT_FALSE(member.isReady());
@@ -183,12 +183,12 @@ TEST(Readiness, APollAfterALongGapDoesNotWaitForTheIoThread) {
 
 TEST(Readiness, ATokenKeepsRevokedPartitionsUntilTheirWorkIsCommitted) {
   LoopMember member;
-  EXPECT_EQ(member.backend->extendRevocation(member.token).code(), ErrorCode::IllegalState);
+  EXPECT_EQ(errorCodeOf(member.backend->extendRevocation()), ErrorCode::IllegalState);
   const int joins = member.broker.joins;
   member.startExtendedRebalance();
   member.produce(2);
   EXPECT_EQ(member.serve(), 0U);
-  ASSERT_FALSE(member.backend->commitWithRetries(OffsetMap{{kT0, {.offset = 1}}}, {}, member.noting()));
+  ASSERT_TRUE(member.backend->commitWithRetries(OffsetMap{{kT0, {.offset = 1}}}, {}, member.noting()));
   EXPECT_EQ(member.results, Codes{ErrorCode::None});
   member.serve();
   EXPECT_EQ(member.broker.joins, joins);
@@ -227,7 +227,7 @@ TEST(Readiness, PollsCloseTheConsumerStepByStep) {
   member.idle(1s);
   EXPECT_EQ(member.listener->lines, Lines{"revoked t-0"});
   EXPECT_FALSE(member.broker.left);
-  ASSERT_FALSE(member.backend->commitAsync({}, [&](const auto&, const Error&) { member.token.release(); }));
+  ASSERT_TRUE(member.backend->commitAsync({}, [&](const auto&, const Error&) { member.token.release(); }));
   member.serve();
   EXPECT_TRUE(member.isClosed);
   EXPECT_TRUE(member.broker.left);
@@ -236,7 +236,7 @@ TEST(Readiness, PollsCloseTheConsumerStepByStep) {
 
 TEST(UnfinishedRecords, WithManualCommitsAStoppedEventLoopLosesItsPartitions) {
   const auto commitUpTo = [](std::int64_t offset) {
-    return [=](LoopMember& member) { EXPECT_FALSE(member.backend->commitSync({{{kT0, {.offset = offset}}}}, {})); };
+    return [=](LoopMember& member) { EXPECT_TRUE(member.backend->commitSync({{{kT0, {.offset = offset}}}}, {})); };
   };
   const struct {
     std::function<void(LoopMember&)> action;
@@ -244,7 +244,7 @@ TEST(UnfinishedRecords, WithManualCommitsAStoppedEventLoopLosesItsPartitions) {
   } cases[] = {{[](LoopMember&) {}, "lost t-0"},
                {commitUpTo(1), "lost t-0"},
                {commitUpTo(2), "revoked t-0"},
-               {[](LoopMember& member) { EXPECT_FALSE(member.backend->commitAsync({}, {})); }, "revoked t-0"},
+               {[](LoopMember& member) { EXPECT_TRUE(member.backend->commitAsync({}, {})); }, "revoked t-0"},
                {[](LoopMember& member) { member.pollAsync(); }, "revoked t-0"},
                {[](LoopMember& member) { member.startClose(); }, "revoked t-0"}};
   for (const auto& [action, heard] : cases) {
@@ -272,7 +272,7 @@ TEST(UnfinishedRecords, AStoppedCoroutineCommitsNothingThatItHasOnlyGathered) {
     LoopMember member(/*autoCommit=*/true);
     member.produce(2);
     detail::SharedResult out;
-    ASSERT_FALSE(member.backend->poll(0ms, out, {.isAsync = true}));
+    ASSERT_TRUE(member.backend->poll(0ms, out, {.isAsync = true}));
     ConsumerRecords<BytesView, BytesView> records(std::move(out));
     ASSERT_EQ(std::ranges::distance(records.begin(), records.end()), 2);
     if (hasEnded) records = {};
@@ -292,7 +292,7 @@ TEST(UnfinishedRecords, AResultThatNobodySawIsNotCommittedAndComesAgain) {
   LoopMember member;
   member.produce(2);
   ASSERT_EQ(member.pollAsync(/*reads=*/false), 2U);
-  ASSERT_FALSE(member.backend->commitSync({}, {}));
+  ASSERT_TRUE(member.backend->commitSync({}, {}));
   EXPECT_EQ(member.broker.committed[kT0].offset, 0);
   const auto pollUnread = [&] {
     std::size_t count = 0;
@@ -302,7 +302,7 @@ TEST(UnfinishedRecords, AResultThatNobodySawIsNotCommittedAndComesAgain) {
   };
   EXPECT_EQ(pollUnread(), 2U);
   EXPECT_EQ(pollUnread(), 2U);
-  ASSERT_FALSE(member.backend->seek(kT0, {.offset = 2}));
+  ASSERT_TRUE(member.backend->seek(kT0, {.offset = 2}));
   EXPECT_EQ(pollUnread(), 0U) << "the application's own position stands";
 }
 
@@ -310,8 +310,7 @@ TEST(UnfinishedRecords, ThePositionDoesNotPassAResultThatNobodySaw) {
   LoopMember member;
   member.produce(2);
   ASSERT_EQ(member.pollAsync(/*reads=*/false), 2U);
-  std::int64_t position = -1;
-  ASSERT_FALSE(member.backend->position(kT0, 0ms, position));
+  std::int64_t position = valueOrThrow(member.backend->position(kT0, 0ms));
   EXPECT_EQ(position, 0);
 }
 
@@ -319,9 +318,9 @@ TEST(UnfinishedRecords, AResultThatIsDroppedAfterACommitComesAgain) {
   LoopMember member;
   member.produce(2);
   detail::SharedResult held;
-  ASSERT_FALSE(member.backend->poll(0ms, held, {.isAsync = true}));
+  ASSERT_TRUE(member.backend->poll(0ms, held, {.isAsync = true}));
   ASSERT_EQ(held->fetched.count, 2U);
-  ASSERT_FALSE(member.backend->commitSync({}, {}));
+  ASSERT_TRUE(member.backend->commitSync({}, {}));
   held = {};
   std::size_t count = 0;
   for (int turn = 0; turn < 5 && count == 0; ++turn, member.expireFetches()) count = member.pollAsync();
@@ -339,9 +338,9 @@ TEST(Readiness, CloseAndFailureEndEachPendingCallOnce) {
     LoopMember member;
     member.broker.silent = true;
     const auto found = [&](const auto&, const Error& error) { member.results.push_back(error.code()); };
-    ASSERT_FALSE(member.backend->commitWithRetries({}, 1h, member.noting()));
-    ASSERT_FALSE(member.backend->committedAsync({kT0}, 1h, found));
-    ASSERT_FALSE(member.backend->endOffsetsAsync({kT0}, 1h, found));
+    ASSERT_TRUE(member.backend->commitWithRetries({}, 1h, member.noting()));
+    ASSERT_TRUE(member.backend->committedAsync({kT0}, 1h, found));
+    ASSERT_TRUE(member.backend->endOffsetsAsync({kT0}, 1h, found));
     member.startClose();
     EXPECT_FALSE(member.isClosed);
     if (end == ErrorCode::Closed)

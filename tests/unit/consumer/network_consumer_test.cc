@@ -23,16 +23,14 @@ TEST(NetworkConsumer, StartsAssignedPartitionAccordingToResetPolicy) {
            {ResetPolicy::Kind::Earliest, {0, 1, 2}}, {ResetPolicy::Kind::Latest, {}}}) {
     ConsumerFixture fixture(withReset(kind), /*group=*/false);
     fixture.broker.append(kT0, 3);
-    ASSERT_FALSE(fixture.backend->assign({kT0}));
+    ASSERT_TRUE(fixture.backend->assign({kT0}));
     EXPECT_EQ(fixture.poll(), expected);
     fixture.broker.append(kT0, 1);
     fixture.run();
     EXPECT_EQ(fixture.poll(), Offsets{3});
-    std::int64_t position = 0;
-    ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
+    std::int64_t position = valueOrThrow(fixture.backend->position(kT0, {}));
     EXPECT_EQ(position, 4);
-    std::optional<std::int64_t> lag;
-    ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));
+    std::optional<std::int64_t> lag = valueOrThrow(fixture.backend->currentLag(kT0));
     EXPECT_EQ(lag, 0);
   }
 }
@@ -43,7 +41,7 @@ TEST(NetworkConsumer, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
     settings.fetch.readCommitted = readCommitted;
     ConsumerFixture fixture(settings);
     fixture.broker.silent = true;
-    ASSERT_FALSE(fixture.backend->assign({kT0}));
+    ASSERT_TRUE(fixture.backend->assign({kT0}));
     EXPECT_TRUE(fixture.poll().empty());
     auto committed = fixture.network.find<protocol::OffsetFetchRequest>();
     ASSERT_TRUE(committed);
@@ -68,20 +66,20 @@ TEST(NetworkConsumer, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
 TEST(NetworkConsumer, PolicyNoneThrowsUntilTheApplicationSeeks) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   fixture.broker.append(kT0, 3);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::NoOffsetForPartition);
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 1}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 1}));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
 
 TEST(NetworkConsumer, SeekBeforePollClearsMissingOffsetError) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   fixture.broker.append(kT0, 3);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.isBusy = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.runPostedTasks();  // the I/O thread now knows that there is no offset
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 1}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 1}));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
 
@@ -91,7 +89,7 @@ TEST(NetworkConsumer, ReturnsAtMostMaxPollRecordsPerPoll) {
   ConsumerFixture fixture(settings, /*group=*/false);
   fixture.broker.append(kT0, 3);
   fixture.broker.append(kT0, 3);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
   EXPECT_EQ(fixture.poll(), (Offsets{4, 5}));
   EXPECT_TRUE(fixture.poll().empty());
@@ -104,7 +102,7 @@ TEST(NetworkConsumer, MaxPollRecordsAppliesAcrossPartitions) {
     settings.maxPollRecords = limit;
     ConsumerFixture fixture(settings, /*group=*/false);
     for (const TopicPartition& partition : partitions) fixture.broker.append(partition, 3);
-    ASSERT_FALSE(fixture.backend->assign(partitions));
+    ASSERT_TRUE(fixture.backend->assign(partitions));
     for (std::size_t read = 0; read < 9; read += limit)
       EXPECT_EQ(fixture.poll().size(), std::min(limit, 9 - read)) << "limit " << limit;
   }
@@ -113,13 +111,13 @@ TEST(NetworkConsumer, MaxPollRecordsAppliesAcrossPartitions) {
 TEST(NetworkConsumer, IgnoresListOffsetsResponseForSupersededSeek) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 5U);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->seekToBeginning({kT0}));
+  ASSERT_TRUE(fixture.backend->seekToBeginning({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
   auto earlier = fixture.network.find<protocol::ListOffsetsRequest>();
-  ASSERT_FALSE(fixture.backend->seekToEnd({kT0}));
+  ASSERT_TRUE(fixture.backend->seekToEnd({kT0}));
   protocol::ListOffsetsResponse beginning;
   beginning.topics.emplace_back().name = "t";
   beginning.topics[0].partitions.emplace_back().offset = 0;
@@ -133,41 +131,41 @@ TEST(NetworkConsumer, IgnoresListOffsetsResponseForSupersededSeek) {
 TEST(NetworkConsumer, SeekDiscardsPrefetchedRecords) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.prefetch();
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 3}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 3}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
-  ASSERT_FALSE(fixture.backend->seekToBeginning({}));
+  ASSERT_TRUE(fixture.backend->seekToBeginning({}));
   fixture.prefetch();
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3, 4}));
-  ASSERT_FALSE(fixture.backend->seekToEnd({kT0}));
+  ASSERT_TRUE(fixture.backend->seekToEnd({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
-  EXPECT_EQ(fixture.backend->seek({"t", 1}, {.offset = 0}).code(), ErrorCode::IllegalState);
-  EXPECT_EQ(fixture.backend->seek(kT0, {.offset = -1}).code(), ErrorCode::IllegalArgument);
+  EXPECT_EQ(errorCodeOf(fixture.backend->seek({"t", 1}, {.offset = 0})), ErrorCode::IllegalState);
+  EXPECT_EQ(errorCodeOf(fixture.backend->seek(kT0, {.offset = -1})), ErrorCode::IllegalArgument);
 }
 
 TEST(NetworkConsumer, PausedPartitionKeepsFetchedRecords) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 2);
   fixture.broker.append({"t", 1}, 1);
-  ASSERT_FALSE(fixture.backend->assign({kT0, {"t", 1}}));
+  ASSERT_TRUE(fixture.backend->assign({kT0, {"t", 1}}));
   fixture.prefetch();
-  ASSERT_FALSE(fixture.backend->pause({kT0}));
+  ASSERT_TRUE(fixture.backend->pause({kT0}));
   EXPECT_EQ(fixture.poll(), Offsets{0});  // the record from t-1
   EXPECT_TRUE(fixture.poll().empty());
   fixture.broker.logs.clear();
-  ASSERT_FALSE(fixture.backend->resume({kT0}));
+  ASSERT_TRUE(fixture.backend->resume({kT0}));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1})) << "should return buffered records that the broker no longer has";
 }
 
 TEST(NetworkConsumer, ResetsWhenTheOffsetIsOutOfRange) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 99}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 99}));
   fixture.prefetch();
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
   fixture.run();
@@ -176,9 +174,9 @@ TEST(NetworkConsumer, ResetsWhenTheOffsetIsOutOfRange) {
 
 TEST(NetworkConsumer, AnOffsetOutOfRangeIsFetchedAgainWithoutResetPolicy) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 99}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 99}));
   fixture.run();
   const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::OffsetOutOfRange);
@@ -201,26 +199,25 @@ TEST(NetworkConsumer, ReportsCorruptBatchAndContinuesAfterSeek) {
   std::vector<std::byte> bad(fixture.broker.logs[kT0][1].view().begin(), fixture.broker.logs[kT0][1].view().end());
   bad.back() ^= std::byte{1};
   fixture.broker.logs[kT0][1] = Buffer::adopt(bad);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
   const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::CorruptMessage);
   EXPECT_NE(error.message().find("t-0 at offset 2"), std::string::npos) << error.message();
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::CorruptMessage);
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 4}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 4}));
   EXPECT_EQ(fixture.poll(), Offsets{4});
 }
 
 TEST(NetworkConsumer, RewindsToEpochEndOffsetAfterTruncation) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 5U);
   fixture.broker.epochEnd = 3;  // the new leader has only 0..2 of the old epoch
   fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
   fixture.run();
-  std::int64_t position = 0;
-  ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
+  std::int64_t position = valueOrThrow(fixture.backend->position(kT0, {}));
   EXPECT_EQ(position, 3);
   EXPECT_NE(fixture.warnings.find("the log of t-0 was truncated, so it continues at offset"), std::string::npos);
 }
@@ -229,8 +226,8 @@ TEST(NetworkConsumer, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) 
   for (const std::int64_t epochEnd : {4, 5, 6}) {
     ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
     fixture.broker.append(kT0, 5);
-    ASSERT_FALSE(fixture.backend->assign({kT0}));
-    ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 0}));
+    ASSERT_TRUE(fixture.backend->assign({kT0}));
+    ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 0}));
     ASSERT_EQ(fixture.poll().size(), 5U);
     fixture.broker.epochEnd = epochEnd;
     fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
@@ -244,8 +241,8 @@ TEST(NetworkConsumer, DoesNotValidateAPositionWithoutTheLeadersEpoch) {
   fixture.metadata.setTopic("t", 4, ErrorCode::None, -1);  // as with Kafka 2.3
   fixture.broker.append(kT0, 5);
   fixture.broker.epochEnd = 1;  // a former leader would not be fenced
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 3, .leaderEpoch = 5}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {.offset = 3, .leaderEpoch = 5}));
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
 }
 
@@ -258,19 +255,17 @@ TEST(NetworkConsumer, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
   fixture.broker.append(kT0, 4);
   fixture.broker.committed[kT0] = {1, {}, "note"};
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2, 3}));
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned t-0"}));
-  ASSERT_FALSE(fixture.backend->commitSync({}, {}));
+  ASSERT_TRUE(fixture.backend->commitSync({}, {}));
   ASSERT_EQ(fixture.broker.commits.size(), 1U);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 4);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).leaderEpoch, 5);
-  OffsetMap committed;
-  ASSERT_FALSE(fixture.backend->committed({kT0, {"t", 1}}, {}, committed));
+  OffsetMap committed = valueOrThrow(fixture.backend->committed({kT0, {"t", 1}}, {}));
   EXPECT_EQ(committed.size(), 1U);
   EXPECT_EQ(committed.at(kT0).offset, 4);
-  ConsumerGroupMetadata metadata;
-  ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
+  ConsumerGroupMetadata metadata = valueOrThrow(fixture.backend->groupMetadata());
   EXPECT_EQ(metadata.memberId, "m1");
   EXPECT_EQ(metadata.generationId, 1);
 }
@@ -301,7 +296,7 @@ TEST(NetworkConsumer, ACommittedOffsetAtEitherEndOfTheLogOverridesEveryResetPoli
       ConsumerFixture fixture(withReset(kind));
       fixture.broker.append(kT0, 2);
       fixture.broker.committed[kT0] = {offset, {}, ""};
-      ASSERT_FALSE(fixture.backend->assign({kT0}));
+      ASSERT_TRUE(fixture.backend->assign({kT0}));
       EXPECT_EQ(fixture.poll(), expected) << "committed offset " << offset;
     }
   }
@@ -313,9 +308,9 @@ TEST(NetworkConsumer, AutoCommitsBeforeRevocationAndLetsListenerCommit) {
   auto listener = std::make_shared<Listener>();
   listener->inRevoked = [&] {
     EXPECT_EQ(fixture.broker.commits.size(), 1U) << "the poll should auto-commit first";
-    EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, "mine"}}}, {}));
+    EXPECT_TRUE(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, "mine"}}}, {}));
   };
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.broker.assignment = {{"t", 1}};
@@ -327,8 +322,7 @@ TEST(NetworkConsumer, AutoCommitsBeforeRevocationAndLetsListenerCommit) {
   ASSERT_EQ(fixture.broker.commits.size(), 2U);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2);
   EXPECT_EQ(fixture.broker.commits[1].at(kT0).metadata, "mine");
-  TopicPartitions assignment;
-  ASSERT_FALSE(fixture.backend->assignment(assignment));
+  TopicPartitions assignment = valueOrThrow(fixture.backend->assignment());
   EXPECT_EQ(assignment, (TopicPartitions{{"t", 1}}));
   listener->inRevoked = nullptr;
 }
@@ -337,7 +331,7 @@ TEST(NetworkConsumer, AListenerThatThrowsLeavesTheConsumerUsable) {
   ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
   listener->inRevoked = [] { throw std::runtime_error("listener"); };
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.broker.generation = 2;
@@ -354,7 +348,7 @@ TEST(NetworkConsumer, LosesPartitionsWithoutCommittingAfterMaxPollInterval) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.advance(5min);
   EXPECT_EQ(fixture.broker.left, "m1");
@@ -368,7 +362,7 @@ TEST(NetworkConsumer, LosesPartitionsWithoutCommittingAfterMaxPollInterval) {
 TEST(NetworkConsumer, AutoCommitCoversOnlyRecordsFromEarlierPolls) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   EXPECT_TRUE(fixture.broker.commits.empty());
   fixture.advance(5000ms);
@@ -383,45 +377,47 @@ TEST(NetworkConsumer, CloseCommitsRevokesAndLeaves) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
-  ASSERT_FALSE(fixture.backend->close(1000ms));
+  ASSERT_TRUE(fixture.backend->close(1000ms));
   EXPECT_EQ(fixture.broker.commits.at(0).at(kT0).offset, 2);
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
   EXPECT_EQ(fixture.broker.left, "m1");
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::Closed);
-  EXPECT_FALSE(fixture.backend->close(0ms)) << "a second close should do nothing";
+  EXPECT_TRUE(fixture.backend->close(0ms)) << "a second close should do nothing";
 }
 
 TEST(NetworkConsumer, CloseAndItsListenerIgnoreAPendingWakeup) {
   ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   listener->inRevoked = [&] {
     fixture.broker.silent = true;  // makes the commit wait
     fixture.clock.tick = 1ms;
-    EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms).code(), ErrorCode::RequestTimedOut);
+    EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms)),
+              ErrorCode::RequestTimedOut);
     fixture.broker.silent = false;
     fixture.run();
   };
   fixture.backend->wakeup();
-  EXPECT_FALSE(fixture.backend->close(1min));
+  EXPECT_TRUE(fixture.backend->close(1min));
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
 }
 
 TEST(NetworkConsumer, AForkedChildCannotUseTheConsumerOrDisturbItsParent) {
   ConsumerFixture fixture(earliest());
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_TRUE(fixture.poll().empty());
   (void)fixture.shared->wake.consume();
   const pid_t child = ::fork();
   if (child == 0) {
     const auto isRefused = [](const Error& error) { return error.message().find("forked child") != std::string::npos; };
-    const bool refused = isRefused(fixture.pollError()) && isRefused(fixture.backend->commitSync({}, {})) &&
-                         isRefused(fixture.backend->unsubscribe());
+    const bool refused = isRefused(fixture.pollError()) &&
+                         isRefused(fixture.backend->commitSync({}, {}).error_or({})) &&
+                         isRefused(fixture.backend->unsubscribe().error_or({}));
     fixture.backend->wakeup();
-    const bool closed = !fixture.backend->close(1000ms);  // a static object may close its consumer at exit()
+    const bool closed = fixture.backend->close(1000ms).has_value();  // a static object may close it at exit()
     ::_exit(refused && closed && !fixture.broker.left ? 0 : 1);
   }
   int status = -1;
@@ -433,7 +429,7 @@ TEST(NetworkConsumer, AForkedChildCannotUseTheConsumerOrDisturbItsParent) {
 TEST(NetworkConsumer, SendsLeaveGroupWhileJoinGroupIsPending) {
   ConsumerFixture fixture(earliest());
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   auto join = fixture.network.find<protocol::JoinGroupRequest>();
   ASSERT_TRUE(join);
@@ -442,7 +438,7 @@ TEST(NetworkConsumer, SendsLeaveGroupWhileJoinGroupIsPending) {
   given.memberId = "m1";
   join.respond(given);
   ASSERT_EQ(fixture.network.pending().size(), 1U) << "should have rejoined and be waiting for the other members";
-  ASSERT_FALSE(fixture.backend->unsubscribe());
+  ASSERT_TRUE(fixture.backend->unsubscribe());
   auto leave = fixture.network.find<protocol::LeaveGroupRequest>();
   ASSERT_TRUE(leave);
   EXPECT_EQ(leave.request.members.at(0).memberId, "m1");
@@ -454,14 +450,14 @@ TEST(NetworkConsumer, SendsLeaveGroupWhileJoinGroupIsPending) {
 TEST(NetworkConsumer, UnsubscribeRevokesLeavesAndClearsSubscription) {
   ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
-  ASSERT_FALSE(fixture.backend->unsubscribe());
+  ASSERT_TRUE(fixture.backend->unsubscribe());
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
   EXPECT_EQ(fixture.broker.left, "m1");
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::IllegalState);
-  ASSERT_FALSE(fixture.backend->assign({{"t", 3}}));
-  EXPECT_EQ(fixture.backend->subscribe({"t"}, {}).code(), ErrorCode::IllegalState);
+  ASSERT_TRUE(fixture.backend->assign({{"t", 3}}));
+  EXPECT_EQ(errorCodeOf(fixture.backend->subscribe({"t"}, {})), ErrorCode::IllegalState);
 }
 
 TEST(NetworkConsumer, PatternMatchesNewTopicsAndExcludesInternalOnes) {
@@ -470,28 +466,27 @@ TEST(NetworkConsumer, PatternMatchesNewTopicsAndExcludesInternalOnes) {
   fixture.metadata.setTopic("__orders", 1);
   fixture.metadata.setTopic("reorders", 1);
   fixture.broker.assignment = {{"orders-1", 0}};
-  ASSERT_FALSE(fixture.backend->subscribePattern("(__)?orders.*", {}));
+  ASSERT_TRUE(fixture.backend->subscribePattern("(__)?orders.*", {}));
   (void)fixture.poll();
   EXPECT_TRUE(fixture.metadata.all_);
   fixture.metadata.setTopic("other", 1);
   fixture.broker.respondToPending(fixture.network);
-  std::vector<std::string> topics;
-  ASSERT_FALSE(fixture.backend->subscription(topics));
+  std::vector<std::string> topics = valueOrThrow(fixture.backend->subscription());
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1"}));
   (void)fixture.poll();
   fixture.metadata.setTopic("orders-2", 1);
-  ASSERT_FALSE(fixture.backend->subscription(topics));
+  topics = valueOrThrow(fixture.backend->subscription());
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1", "orders-2"}));
   (void)fixture.poll();
   fixture.run();
   EXPECT_EQ(fixture.broker.joins, 2);
   ConsumerFixture another;
-  EXPECT_EQ(another.backend->subscribePattern("orders[", {}).code(), ErrorCode::InvalidRegularExpression);
+  EXPECT_EQ(errorCodeOf(another.backend->subscribePattern("orders[", {})), ErrorCode::InvalidRegularExpression);
 }
 
 TEST(NetworkConsumer, ReportsUnauthorizedTopics) {
   ConsumerFixture fixture(earliest());
-  ASSERT_FALSE(fixture.backend->subscribe({"secret", "t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"secret", "t"}, {}));
   fixture.metadata.setTopic("secret", 0, ErrorCode::TopicAuthorizationFailed);
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::TopicAuthorizationFailed);
 }
@@ -500,7 +495,7 @@ TEST(NetworkConsumer, FencedMemberKeepsFailingPollsWhenCoarseClockLags) {
   ConsumerFixture fixture(earliest());
   fixture.clock.coarseLag = Millis(10);
   fixture.broker.joinError = ErrorCode::FencedInstanceId;
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   int thrown = 0;
   for (int n = 0; n < 8; ++n) {  // one poll sends the request, and the next reports the result
     fixture.clock.advance(Millis(1));
@@ -513,7 +508,7 @@ TEST(NetworkConsumer, ListenerMayUnsubscribeWhenConsumerHoldsItsOnlyReference) {
   struct Leaving final : RebalanceListener {
     explicit Leaving(NetworkConsumer& ofCore) : backend(ofCore) {}
     void onPartitionsAssigned(const TopicPartitions& partitions) override {
-      EXPECT_FALSE(backend.unsubscribe());
+      EXPECT_TRUE(backend.unsubscribe());
       EXPECT_EQ(partitions, TopicPartitions{kT0});
       ++calls;  // lets AddressSanitizer detect a use after free
     }
@@ -522,10 +517,9 @@ TEST(NetworkConsumer, ListenerMayUnsubscribeWhenConsumerHoldsItsOnlyReference) {
     int calls = 0;
   };
   ConsumerFixture fixture(earliest());
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, std::make_shared<Leaving>(*fixture.backend)));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, std::make_shared<Leaving>(*fixture.backend)));
   (void)fixture.poll();
-  TopicPartitions assigned;
-  ASSERT_FALSE(fixture.backend->assignment(assigned));
+  TopicPartitions assigned = valueOrThrow(fixture.backend->assignment());
   EXPECT_TRUE(assigned.empty());
 }
 
@@ -544,10 +538,11 @@ TEST(NetworkConsumer, CommitErrorsMatchKafka) {
   };
   for (const auto& [returned, thrown] : cases) {
     ConsumerFixture fixture(earliest());
-    ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+    ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
     (void)fixture.poll();
     fixture.broker.commitErrors = {returned};
-    EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}).code(), thrown) << errorName(returned);
+    EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {})), thrown)
+        << errorName(returned);
   }
 }
 
@@ -556,11 +551,11 @@ TEST(NetworkConsumer, CommitSyncRetriesButCommitAsyncDoesNot) {
   settings.group.retryBackoff = Duration::zero();
   settings.autoCommit = false;
   ConsumerFixture fixture(settings);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress, ErrorCode::NotCoordinator,
                                  ErrorCode::UnknownTopicOrPartition};
-  EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}));
+  EXPECT_TRUE(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}));
   EXPECT_EQ(fixture.coordinators.forgotten_, 1);
   EXPECT_EQ(fixture.broker.commits.size(), 1U);
 
@@ -569,8 +564,8 @@ TEST(NetworkConsumer, CommitSyncRetriesButCommitAsyncDoesNot) {
   const auto note = [&](const OffsetMap& offsets, const Error& error) {
     done.emplace_back(offsets.at(kT0).offset, error.code());
   };
-  ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
-  ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
+  ASSERT_TRUE(fixture.backend->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
+  ASSERT_TRUE(fixture.backend->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
   EXPECT_EQ(done.size(), 1U) << "callbacks should not run until the application's next call";
   (void)fixture.poll();
   EXPECT_EQ(done, (std::vector<std::pair<std::int64_t, ErrorCode>>{{2, ErrorCode::RetriableCommitFailed},
@@ -579,15 +574,15 @@ TEST(NetworkConsumer, CommitSyncRetriesButCommitAsyncDoesNot) {
 
 TEST(NetworkConsumer, GroupCallsFailWithoutGroupId) {
   ConsumerFixture fixture({}, /*group=*/false);
-  EXPECT_EQ(fixture.backend->subscribe({"t"}, {}).code(), ErrorCode::InvalidGroupId);
-  EXPECT_EQ(fixture.backend->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(errorCodeOf(fixture.backend->subscribe({"t"}, {})), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync({}, {})), ErrorCode::InvalidGroupId);
   OffsetMap committed;
-  EXPECT_EQ(fixture.backend->committed({kT0}, {}, committed).code(), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(errorCodeOf(fixture.backend->committed({kT0}, {})), ErrorCode::InvalidGroupId);
 }
 
 TEST(NetworkConsumer, OneExceptionNamesAllPartitionsWithoutAnOffset) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::None));
-  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
+  ASSERT_TRUE(fixture.backend->assign({kT0, kT1}));
   EXPECT_EQ(NoOffsetForPartitionException(fixture.pollError()).partitions(), (TopicPartitions{kT0, kT1}));
 }
 
@@ -595,14 +590,14 @@ TEST(NetworkConsumer, ATruncationSaysWhereTheLogDiverges) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   fixture.broker.append(kT0, 10);
   fixture.broker.epochEnd = 6;
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {8, 4}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {8, 4}));
   try {
     throwError(fixture.pollError());
   } catch (const LogTruncationException& e) {
     EXPECT_EQ(e.offsetOutOfRangePartitions().at(kT0), 8);
     EXPECT_EQ(e.divergentOffsets(), (OffsetMap{{kT0, {6, 4}}}));
-    ASSERT_FALSE(fixture.backend->seek(kT0, e.divergentOffsets().at(kT0)));
+    ASSERT_TRUE(fixture.backend->seek(kT0, e.divergentOffsets().at(kT0)));
   }
   EXPECT_EQ(fixture.poll().size(), 4U);
 }
@@ -610,29 +605,29 @@ TEST(NetworkConsumer, ATruncationSaysWhereTheLogDiverges) {
 TEST(NetworkConsumer, ASeekWithANegativeEpochHasNoEpoch) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::Latest), /*group=*/false);
   fixture.broker.append(kT0, 10);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {3, -1}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {3, -1}));
   EXPECT_EQ(fixture.poll().size(), 7U);
 }
 
 TEST(NetworkConsumer, ASeekToThePositionKeepsWhatWasFetched) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 10);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.prefetch();
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->seek(kT0, {0}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {0}));
   EXPECT_EQ(fixture.poll().size(), 10U);
 }
 
 TEST(NetworkConsumer, OnePollResetsAllPartitionsThatAreOutOfRangeEvenIfPaused) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
   const TopicPartitions all{kT0, kT1, {"t", 2}};
-  ASSERT_FALSE(fixture.backend->assign(all));
-  for (const TopicPartition& partition : all) ASSERT_FALSE(fixture.backend->seek(partition, {99}));
+  ASSERT_TRUE(fixture.backend->assign(all));
+  for (const TopicPartition& partition : all) ASSERT_TRUE(fixture.backend->seek(partition, {99}));
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
   fixture.prefetch();
-  ASSERT_FALSE(fixture.backend->pause({kT0}));
+  ASSERT_TRUE(fixture.backend->pause({kT0}));
   fixture.poll();
   for (const TopicPartition& partition : all)
     EXPECT_EQ(ParallelAccess(*fixture.backend).positions().at(partition).offset, 0);
@@ -641,7 +636,7 @@ TEST(NetworkConsumer, OnePollResetsAllPartitionsThatAreOutOfRangeEvenIfPaused) {
 TEST(NetworkConsumer, AResetByDurationSkipsNoRecordThatArrivesBetweenItsLookups) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::ByDuration), /*group=*/false);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.poll();
   for (const auto& [end, firstRecent] : {std::pair(10, -1), std::pair(15, 10)}) {
     auto lookup = fixture.network.take<protocol::ListOffsetsRequest>();
@@ -656,7 +651,7 @@ TEST(NetworkConsumer, AnOffsetLookupRefreshesItsTopicAndOmitsAMissingOffset) {
   fixture.broker.silent = true;
   fixture.broker.ends[kT1] = -1;
   std::size_t found = 0;
-  ASSERT_FALSE(fixture.backend->endOffsetsAsync({kT0, kT1}, {}, [&](auto ends, const Error&) { found = ends.size(); }));
+  ASSERT_TRUE(fixture.backend->endOffsetsAsync({kT0, kT1}, {}, [&](auto ends, const Error&) { found = ends.size(); }));
   EXPECT_EQ(fixture.metadata.topics_, std::vector<std::string>{"t"});
   fixture.broker.silent = false;
   fixture.run();
@@ -677,9 +672,9 @@ TEST(NetworkConsumer, ASeekToThePositionStillCountsForARecreatedTopic) {
   fixture.metadata.topicId_ = {0, 1};
   fixture.metadata.setTopic("t", 1);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 5U);
-  ASSERT_FALSE(fixture.backend->seek(kT0, {5}));
+  ASSERT_TRUE(fixture.backend->seek(kT0, {5}));
   fixture.broker.logs.clear();
   fixture.broker.ends.clear();
   fixture.broker.append(kT0, 7);
@@ -692,7 +687,7 @@ TEST(NetworkConsumer, ASeekToThePositionStillCountsForARecreatedTopic) {
 TEST(NetworkConsumer, ANewTopicDoesNotMakeAFencedMemberJoinAgain) {
   ConsumerFixture fixture(earliest());
   fixture.broker.joinError = ErrorCode::FencedInstanceId;
-  ASSERT_FALSE(fixture.backend->subscribePattern("t.*", nullptr));
+  ASSERT_TRUE(fixture.backend->subscribePattern("t.*", nullptr));
   for (const char* topic : {"t1", "t2", "t3"}) {
     fixture.metadata.setTopic(topic, 1);
     (void)fixture.pollError();

@@ -13,31 +13,25 @@ TEST(NetworkConsumer, WakeupInterruptsEveryBlockingCall) {
   ConsumerSettings settings = earliest();
   settings.autoCommit = false;
   ConsumerFixture fixture(settings);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.backend->seekToEnd({kT0}));
-  std::int64_t position = 0;
-  OffsetMap offsets;
-  std::map<TopicPartition, std::int64_t> ends;
-  std::map<TopicPartition, std::optional<OffsetAndTimestamp>> times;
-  std::vector<PartitionInfo> infos;
-  std::map<std::string, std::vector<PartitionInfo>> topics;
+  ASSERT_TRUE(fixture.backend->seekToEnd({kT0}));
   detail::FetchedRecords records;
-  const std::vector<std::function<Error()>> calls = {
-      [&] { return fixture.backend->poll(1h, records); },
-      [&] { return fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
-      [&] { return fixture.backend->committed({kT0}, 1h, offsets); },
-      [&] { return fixture.backend->position(kT0, 1h, position); },
-      [&] { return fixture.backend->beginningOffsets({kT0}, 1h, ends); },
-      [&] { return fixture.backend->endOffsets({kT0}, 1h, ends); },
-      [&] { return fixture.backend->offsetsForTimes({{kT0, 5}}, 1h, times); },
-      [&] { return fixture.backend->partitionsFor("unknown", 1h, infos); },
-      [&] { return fixture.backend->listTopics(1h, topics); },
+  const std::vector<std::function<ErrorCode()>> calls = {
+      [&] { return errorCodeOf(fixture.backend->poll(1h, records)); },
+      [&] { return errorCodeOf(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h)); },
+      [&] { return errorCodeOf(fixture.backend->committed({kT0}, 1h)); },
+      [&] { return errorCodeOf(fixture.backend->position(kT0, 1h)); },
+      [&] { return errorCodeOf(fixture.backend->beginningOffsets({kT0}, 1h)); },
+      [&] { return errorCodeOf(fixture.backend->endOffsets({kT0}, 1h)); },
+      [&] { return errorCodeOf(fixture.backend->offsetsForTimes({{kT0, 5}}, 1h)); },
+      [&] { return errorCodeOf(fixture.backend->partitionsFor("unknown", 1h)); },
+      [&] { return errorCodeOf(fixture.backend->listTopics(1h)); },
   };
   for (std::size_t i = 0; i < calls.size(); ++i) {
     fixture.backend->wakeup();
-    EXPECT_EQ(calls[i]().code(), ErrorCode::Wakeup) << i;
+    EXPECT_EQ(calls[i](), ErrorCode::Wakeup) << i;
   }
   EXPECT_FALSE(fixture.pollError()) << "a wakeup should interrupt only one call";
 }
@@ -45,34 +39,32 @@ TEST(NetworkConsumer, WakeupInterruptsEveryBlockingCall) {
 TEST(NetworkConsumer, PendingWakeupInterruptsCallThatIsAnsweredAtOnce) {
   ConsumerFixture fixture(earliest());
   fixture.backend->wakeup();
-  EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h)), ErrorCode::Wakeup);
 }
 
 TEST(NetworkConsumer, WakeupInterruptsCallThatIsAlreadyBlocked) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   std::thread other([&] { fixture.backend->wakeup(); });
   detail::FetchedRecords records;
-  EXPECT_EQ(fixture.backend->poll(1h, records).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(errorCodeOf(fixture.backend->poll(1h, records)), ErrorCode::Wakeup);
   other.join();
 }
 
 TEST(NetworkConsumer, ListTopicsRetriesWhenResponseIsLost) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.clock.tick = 60ms;
   fixture.broker.allTopicsLost = 2;
-  ASSERT_FALSE(fixture.backend->listTopics(1min, topics));
+  const auto topics = valueOrThrow(fixture.backend->listTopics(1min));
   EXPECT_EQ(topics.count("t"), 1U);
   EXPECT_EQ(fixture.broker.allTopicsLost, 0);
 }
 
 TEST(NetworkConsumer, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.clock.tick = 60ms;
   fixture.broker.allTopicsLost = 1000;
-  const Error error = fixture.backend->listTopics(500ms, topics);
+  const Error error = fixture.backend->listTopics(500ms).error_or({});
   EXPECT_TRUE(error.code() == ErrorCode::NetworkException || error.code() == ErrorCode::RequestTimedOut)
       << error.message();
   EXPECT_LT(fixture.broker.allTopicsLost, 1000);
@@ -81,15 +73,15 @@ TEST(NetworkConsumer, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
 
 TEST(NetworkConsumer, WakeupInterruptsListTopicsBackoff) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.broker.allTopicsLost = 1;
   std::thread other;
   // The clock does not advance, so only the wakeup can end the back-off.
   fixture.broker.onLost = [&] { other = std::thread([&] { fixture.backend->wakeup(); }); };
-  EXPECT_EQ(fixture.backend->listTopics(1h, topics).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(errorCodeOf(fixture.backend->listTopics(1h)), ErrorCode::Wakeup);
   other.join();
-  ASSERT_FALSE(fixture.backend->listTopics(1h, topics)) << "a wakeup should interrupt only one call";
-  EXPECT_EQ(topics.count("t"), 1U);
+  const auto topics = fixture.backend->listTopics(1h);
+  ASSERT_TRUE(topics) << "a wakeup should interrupt only one call";
+  EXPECT_EQ(topics->count("t"), 1U);
 }
 
 /// A request that times out closes its connection, which other calls share.
@@ -117,22 +109,21 @@ TEST(NetworkConsumer, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
 
 TEST(NetworkConsumer, RejectsConcurrentCallFromSecondThread) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   std::thread other([&] {
     detail::FetchedRecords records;
-    Error ended;
-    do ended = fixture.backend->poll(1h, records);
-    while (ended.code() == ErrorCode::ConcurrentModification);  // the assignment() call below may get in first
-    EXPECT_EQ(ended.code(), ErrorCode::Wakeup);
+    ErrorCode ended{};
+    do ended = errorCodeOf(fixture.backend->poll(1h, records));
+    while (ended == ErrorCode::ConcurrentModification);  // the assignment() call below may get in first
+    EXPECT_EQ(ended, ErrorCode::Wakeup);
   });
   NetworkConsumer& consumer = *fixture.backend;  // `backend->` would run the delayed tasks, as the other thread does
-  TopicPartitions out;
-  Error error = consumer.assignment(out);
-  while (!error) {
+  Result<TopicPartitions> assigned = consumer.assignment();
+  while (assigned) {
     std::this_thread::yield();  // wait for the other thread to enter its call
-    error = consumer.assignment(out);
+    assigned = consumer.assignment();
   }
-  EXPECT_EQ(error.code(), ErrorCode::ConcurrentModification);
+  EXPECT_EQ(errorCodeOf(assigned), ErrorCode::ConcurrentModification);
   consumer.wakeup();
   other.join();
 }
@@ -140,17 +131,14 @@ TEST(NetworkConsumer, RejectsConcurrentCallFromSecondThread) {
 TEST(NetworkConsumer, LooksUpOffsetsAndPartitions) {
   ConsumerFixture fixture({}, /*group=*/false);
   fixture.broker.append(kT0, 7);
-  std::map<TopicPartition, std::int64_t> offsets;
-  ASSERT_FALSE(fixture.backend->beginningOffsets({kT0}, {}, offsets));
+  std::map<TopicPartition, std::int64_t> offsets = valueOrThrow(fixture.backend->beginningOffsets({kT0}, {}));
   EXPECT_EQ(offsets.at(kT0), 0);
-  ASSERT_FALSE(fixture.backend->endOffsets({kT0, {"t", 1}}, {}, offsets));
+  offsets = valueOrThrow(fixture.backend->endOffsets({kT0, {"t", 1}}, {}));
   EXPECT_EQ(offsets, (std::map<TopicPartition, std::int64_t>{{kT0, 7}, {{"t", 1}, 0}}));
-  std::vector<PartitionInfo> infos;
-  ASSERT_FALSE(fixture.backend->partitionsFor("t", {}, infos));
+  std::vector<PartitionInfo> infos = valueOrThrow(fixture.backend->partitionsFor("t", {}));
   EXPECT_EQ(infos.size(), 4U);
   EXPECT_EQ(infos[2].leader->id, 1);
-  std::map<TopicPartition, std::optional<OffsetAndTimestamp>> times;
-  EXPECT_EQ(fixture.backend->offsetsForTimes({{kT0, -5}}, {}, times).code(), ErrorCode::IllegalArgument);
+  EXPECT_EQ(errorCodeOf(fixture.backend->offsetsForTimes({{kT0, -5}}, {})), ErrorCode::IllegalArgument);
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ class ShareConsumerTest : public ShareFixture {
       EXPECT_LE(call.options().minVersion, version);
       EXPECT_EQ(call.request.batchSize, call.request.maxRecords);
       const bool isStrict = version >= 2 && call.request.shareAcquireMode == 1;
-      limits.push_back(fmt::format("{} {}", isStrict ? "at most" : "about", call.request.maxRecords));
+      limits.push_back(formatted("{} {}", isStrict ? "at most" : "about", call.request.maxRecords));
     }
     return limits;
   }
@@ -148,7 +148,7 @@ TEST(HeldRecords, RecordsThatAreNotRenewedGoFirst) {
   HeldRecords held;
   held.add(arrived);
   detail::FetchedRecords out;
-  EXPECT_FALSE(held.take(2, out, nullptr));
+  EXPECT_TRUE(held.take(2, out, nullptr));
   ASSERT_EQ(out.partitions.size(), 1U);
   EXPECT_EQ(out.partitions[0].partition->partition, 1);
 }
@@ -274,7 +274,7 @@ TEST_F(ShareConsumerTest, ACommitInsideTheLoopAcceptsOnlyTheReachedRecords) {
   for (const auto& record : consumer->poll(Millis(0))) {
     if (record.offset == 2) break;
     commit();
-    EXPECT_EQ(respondToAcknowledge(), fmt::format("epoch {0}, accept {1}-{1}", record.offset + 1, record.offset));
+    EXPECT_EQ(respondToAcknowledge(), formatted("epoch {0}, accept {1}-{1}", record.offset + 1, record.offset));
   }
   commit();
   EXPECT_EQ(respondToAcknowledge(), "epoch 3, accept 2-2");
@@ -287,7 +287,7 @@ TEST_F(ShareConsumerTest, ReturnsTheRecordsOfADroppedAsyncPollAgain) {
   respondToFetch(makeBatch({.count = 2}), {{0, 1, 1}});
   {
     detail::SharedResult dropped;
-    EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
+    EXPECT_TRUE(backend->poll(Millis(0), dropped, {.isAsync = true}));
     EXPECT_EQ(dropped->fetched.count, 2U);
   }
   EXPECT_EQ(poll(), "0 1");
@@ -300,7 +300,7 @@ TEST_F(ShareConsumerTest, ACommitLeavesTheRecordsThatAsioHasNotHandedOverYet) {
   respondToFetch(makeBatch({.count = 2}), {{0, 1, 1}});
   {
     detail::SharedResult dropped;
-    EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
+    EXPECT_TRUE(backend->poll(Millis(0), dropped, {.isAsync = true}));
     consumer->commitAsync();
     consumer->commitWithRetries({});
   }

@@ -24,11 +24,11 @@ std::int64_t offsetOf(const OffsetCommitRequest& request) {
 
 TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.broker.silent = true;
   fixture.backend->wakeup();
-  EXPECT_EQ(fixture.backend->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
-  ASSERT_FALSE(fixture.backend->commitAsync(at(200), {}));
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(at(100), 1h)), ErrorCode::Wakeup);
+  ASSERT_TRUE(fixture.backend->commitAsync(at(200), {}));
   auto old = fixture.network.find<OffsetCommitRequest>();
   auto newer = fixture.network.find<OffsetCommitRequest>();
   ASSERT_TRUE(old && newer) << "the newer commit should not be delayed";
@@ -39,16 +39,16 @@ TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
   fixture.broker.silent = false;
   fixture.advance(1s);
   EXPECT_TRUE(fixture.broker.commits.empty());
-  ASSERT_FALSE(fixture.backend->commitSync(at(300), {}));
+  ASSERT_TRUE(fixture.backend->commitSync(at(300), {}));
   EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 300);
 }
 
 TEST(InterruptedCommit, MakesItsFirstAttemptEvenIfTheCoordinatorIsStillUnknown) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.coordinators.known_ = false;
   fixture.backend->wakeup();
-  EXPECT_EQ(fixture.backend->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(at(100), 1h)), ErrorCode::Wakeup);
   std::exchange(fixture.coordinators.waiting_, {})(1);
   fixture.run();
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 100);
@@ -56,16 +56,16 @@ TEST(InterruptedCommit, MakesItsFirstAttemptEvenIfTheCoordinatorIsStillUnknown) 
 
 TEST(InterruptedCommit, IsNotRetriedAndDoesNotWaitForACoordinatorThatCannotBeFound) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.broker.commitErrors = {ErrorCode::NotCoordinator};
   fixture.delaysTasks = true;
   for (const bool isKnown : {true, false}) {
     fixture.coordinators.known_ = isKnown;
     fixture.coordinators.isFailing_ = !isKnown;
     fixture.backend->wakeup();
-    EXPECT_EQ(fixture.backend->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
+    EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(at(100), 1h)), ErrorCode::Wakeup);
     fixture.advance(1s);
-    EXPECT_FALSE(fixture.backend->commitSync(OffsetMap(), 0ms)) << "close() would wait for the commit";
+    EXPECT_TRUE(fixture.backend->commitSync(OffsetMap(), 0ms)) << "close() would wait for the commit";
   }
   EXPECT_TRUE(fixture.broker.commitErrors.empty());
   EXPECT_TRUE(fixture.broker.commits.empty());
@@ -94,12 +94,12 @@ TEST(CommitOrder, RetriedCommitBlocksLaterCommits) {
 TEST(CommitOrder, NoCommitCrossesARebalance) {
   ConsumerFixture fixture(byHand());
   fixture.broker.generation = 2;
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   fixture.prefetch();
-  EXPECT_EQ(fixture.backend->commitSync(at(1), {}).code(), ErrorCode::RebalanceInProgress)
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(at(1), {})), ErrorCode::RebalanceInProgress)
       << "the group has assigned partitions, but poll() has not applied the assignment yet";
   (void)fixture.poll();
-  EXPECT_FALSE(fixture.backend->commitSync(at(2), {}));
+  EXPECT_TRUE(fixture.backend->commitSync(at(2), {}));
   fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress};
   Error error;
   fixture.driver().commit({.offsets = at(3),
@@ -109,7 +109,7 @@ TEST(CommitOrder, NoCommitCrossesARebalance) {
                            .done = [&](const Error& why) { error = why; }});
   fixture.run();
   fixture.broker.generation = 3;
-  ASSERT_FALSE(fixture.backend->enforceRebalance(""));
+  ASSERT_TRUE(fixture.backend->enforceRebalance(""));
   (void)fixture.poll();  // the whole rebalance passes during the backoff
   fixture.advance(1s);
   EXPECT_EQ(error.code(), ErrorCode::CommitFailed);
@@ -122,7 +122,7 @@ TEST(AutoCommit, ZeroIntervalCommitsNewPositionsButNotOnEveryIdlePoll) {
   settings.autoCommitInterval = Duration::zero();
   ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 1);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 1U);
   const std::size_t before = fixture.broker.commits.size();
   (void)fixture.poll();
@@ -138,11 +138,11 @@ TEST(AutoCommit, SlowCommitsDoNotPileUpWithTheConsumerProtocol) {
   settings.autoCommitInterval = Duration::zero();
   settings.group.protocol = GroupProtocol::Consumer;
   ConsumerFixture fixture(settings);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.broker.append(kT0, 10);
   fixture.broker.silent = true;
   for (std::int64_t offset = 1; offset <= 10; ++offset) {
-    ASSERT_FALSE(fixture.backend->seek(kT0, {offset, {}, ""}));
+    ASSERT_TRUE(fixture.backend->seek(kT0, {offset, {}, ""}));
     (void)fixture.poll();
   }
   fixture.broker.silent = false;
@@ -175,12 +175,12 @@ TEST(AutoCommit, CloseCommitsAgainBecauseAnotherClientMayHaveChangedTheOffsets) 
   settings.autoCommit = true;
   ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 10);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 10U);
-  ASSERT_FALSE(fixture.backend->commitSync(std::nullopt, std::nullopt));
+  ASSERT_TRUE(fixture.backend->commitSync(std::nullopt, std::nullopt));
   fixture.broker.committed.clear();
   fixture.clock.tick = 1ms;  // advances the clock so that close() can time out
-  ASSERT_FALSE(fixture.backend->close(50ms));
+  ASSERT_TRUE(fixture.backend->close(50ms));
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 10);
 }
 
@@ -191,7 +191,7 @@ TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {
     ConsumerFixture fixture(settings);
     fixture.broker.append(kT0, 5);
     auto listener = std::make_shared<Listener>();
-    ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+    ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
     EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
     fixture.broker.assignment = {{"t", 1}};
     fixture.clock.advance(5min);
@@ -207,7 +207,7 @@ TEST(LostPartitions, ReturnNoRecordsOnceCoordinatorRejectsMember) {
   ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 5);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
   fixture.broker.heartbeat = ErrorCode::UnknownMemberId;
   fixture.broker.assignment = {{"t", 1}};
@@ -220,8 +220,8 @@ TEST(FailedCommits, NameAGroupThatTheConsumerMayNotSee) {
   ConsumerFixture fixture(byHand());
   fixture.coordinators.known_ = false;
   fixture.coordinators.error_ = ErrorCode::GroupAuthorizationFailed;
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  EXPECT_EQ(fixture.backend->commitSync(at(1), {}).message(),
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
+  EXPECT_EQ(fixture.backend->commitSync(at(1), {}).error_or({}).message(),
             "group 'g': not authorized for the group (GROUP_AUTHORIZATION_FAILED)");
 }
 
@@ -232,10 +232,10 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
   ConsumerFixture fixture(settings);
   fixture.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); }, LogLevel::Warn);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.commitErrors = {ErrorCode::OffsetMetadataTooLarge, ErrorCode::GroupAuthorizationFailed};
-  ASSERT_FALSE(fixture.backend->commitAsync(std::nullopt, {}));
+  ASSERT_TRUE(fixture.backend->commitAsync(std::nullopt, {}));
   fixture.advance(6s);
   (void)fixture.poll();
   EXPECT_NE(lines.find("OFFSET_METADATA_TOO_LARGE"), std::string::npos) << lines;
@@ -281,17 +281,17 @@ TEST(CommitOrder, ABurstOfCallsSharesItsRunsButCommitsLeaveAtOnce) {
 
 TEST(CommitCallbacks, NestOnlyToALimitedDepth) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   std::vector<int> depths;
   int depth = 0;
   const auto fallBack = [&](const OffsetMap& offsets, const Error&) {
     depths.push_back(++depth);
-    EXPECT_FALSE(fixture.backend->commitSync(offsets, {}));
+    EXPECT_TRUE(fixture.backend->commitSync(offsets, {}));
     fixture.poll();
     --depth;
   };
   fixture.isBusy = true;
-  for (int i = 1; i <= 40; ++i) ASSERT_FALSE(fixture.backend->commitAsync(at(i), fallBack));
+  for (int i = 1; i <= 40; ++i) ASSERT_TRUE(fixture.backend->commitAsync(at(i), fallBack));
   fixture.runPostedTasks();
   fixture.poll();
   ASSERT_EQ(depths.size(), 40U);
@@ -306,7 +306,7 @@ TEST(CommitCallbacks, AllRunInCloseThoughTheyThrow) {
     ++calls;
     throw std::runtime_error("from the callback");
   };
-  for (int i = 1; i <= 3; ++i) ASSERT_FALSE(fixture.backend->commitAsync(at(i), throwing));
+  for (int i = 1; i <= 3; ++i) ASSERT_TRUE(fixture.backend->commitAsync(at(i), throwing));
   EXPECT_THROW((void)fixture.backend->close(0ms), std::runtime_error);
   EXPECT_EQ(calls, 3);
 }
@@ -315,8 +315,8 @@ TEST(Close, CallsBackACommitThatWasNeverSent) {
   ConsumerFixture fixture(byHand());
   fixture.coordinators.known_ = false;
   Error result;
-  ASSERT_FALSE(fixture.backend->commitAsync(at(1), [&](const OffsetMap&, const Error& error) { result = error; }));
-  EXPECT_FALSE(fixture.backend->close(0ms));
+  ASSERT_TRUE(fixture.backend->commitAsync(at(1), [&](const OffsetMap&, const Error& error) { result = error; }));
+  EXPECT_TRUE(fixture.backend->close(0ms));
   EXPECT_EQ(result.code(), ErrorCode::Closed);
 }
 
@@ -326,11 +326,11 @@ TEST(Close, TheLastCommitLeavesTimeForALeaveThatIsDue) {
     ConsumerSettings settings = earliest();
     if (isStatic) settings.group.instanceId = "one";
     ConsumerFixture fixture(settings);
-    ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+    ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
     (void)fixture.poll();
     fixture.broker.commitErrors.assign(100, ErrorCode::CoordinatorLoadInProgress);
 
-    ASSERT_FALSE(fixture.backend->closeAsync({.timeout = 6s}, [&](const Error&) { isClosed = true; }));
+    ASSERT_TRUE(fixture.backend->closeAsync({.timeout = 6s}, [&](const Error&) { isClosed = true; }));
     for (Millis passed = 0ms; passed <= 5s && !isClosed; passed += 100ms) {
       (void)fixture.poll();
       fixture.advance(100ms);
@@ -344,11 +344,11 @@ TEST(Close, TheLastCommitLeavesTimeForALeaveThatIsDue) {
 
 TEST(WithoutCoordinator, AsyncCommitsFailOnceTheLookupHasFailed) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_TRUE(fixture.backend->assign({kT0}));
   fixture.coordinators.known_ = false;
   std::vector<ErrorCode> results;
   const auto commitAndPoll = [&] {
-    ASSERT_FALSE(
+    ASSERT_TRUE(
         fixture.backend->commitAsync(at(1), [&](auto&, const Error& error) { results.push_back(error.code()); }));
     (void)fixture.poll();
   };
@@ -362,7 +362,7 @@ TEST(WithoutCoordinator, AsyncCommitsFailOnceTheLookupHasFailed) {
 /// A member whose coordinator has moved, and is not found yet.
 struct MemberWithoutCoordinator : ConsumerFixture {
   MemberWithoutCoordinator() : ConsumerFixture(byHand()) {
-    EXPECT_FALSE(backend->subscribe({"t"}, {}));
+    EXPECT_TRUE(backend->subscribe({"t"}, {}));
     (void)poll();
     coordinators.known_ = false;
     broker.heartbeat = ErrorCode::NotCoordinator;
@@ -372,7 +372,7 @@ struct MemberWithoutCoordinator : ConsumerFixture {
 
 TEST(WithoutCoordinator, ALeaveWaitsForTheLookup) {
   MemberWithoutCoordinator fixture;
-  ASSERT_FALSE(fixture.backend->unsubscribe());
+  ASSERT_TRUE(fixture.backend->unsubscribe());
   EXPECT_FALSE(fixture.broker.left);
   std::exchange(fixture.coordinators.waiting_, nullptr)(1);
   fixture.run();
@@ -398,10 +398,10 @@ TEST(Close, LogsFailedFinalAutoCommit) {
   std::string lines;
   fixture.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); });
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.commitErrors = {ErrorCode::UnknownMemberId};
-  EXPECT_FALSE(fixture.backend->close(1000ms));
+  EXPECT_TRUE(fixture.backend->close(1000ms));
   EXPECT_NE(lines.find("the final positions were not committed"), std::string::npos) << lines;
 }
 
@@ -409,24 +409,24 @@ TEST(CommitOrder, ALookupsBackoffDelaysNoCommit) {
   ConsumerFixture fixture(byHand());
   fixture.driver().lookUpCommitted({{kT1}, fixture.clock.now() + 1min, [](auto) {}});
   fixture.network.take<protocol::OffsetFetchRequest>().respond({.errorCode = ErrorCode::UnstableOffsetCommit});
-  ASSERT_FALSE(fixture.backend->commitAsync(at(1), {}));
+  ASSERT_TRUE(fixture.backend->commitAsync(at(1), {}));
   EXPECT_EQ(fixture.broker.commits.size(), 1U);
 }
 
 TEST(CommitOrder, ATimeoutOfZeroStillSendsTheCommit) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->commitSync(at(1), {}));
-  EXPECT_EQ(fixture.backend->commitSync(at(2), 0ms).code(), ErrorCode::RequestTimedOut);
+  ASSERT_TRUE(fixture.backend->commitSync(at(1), {}));
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(at(2), 0ms)), ErrorCode::RequestTimedOut);
   EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 2);
 }
 
 TEST(CommitOrder, AFencedMembersCommitsSaySo) {
   ConsumerFixture fixture(byHand());
-  ASSERT_FALSE(fixture.backend->subscribe({"t"}, nullptr));
+  ASSERT_TRUE(fixture.backend->subscribe({"t"}, nullptr));
   fixture.poll();
   fixture.broker.commitErrors = {ErrorCode::FencedInstanceId};
-  ASSERT_FALSE(fixture.backend->commitAsync(at(1), {}));
-  EXPECT_EQ(fixture.backend->commitSync(at(2), {}).code(), ErrorCode::FencedInstanceId);
+  ASSERT_TRUE(fixture.backend->commitAsync(at(1), {}));
+  EXPECT_EQ(errorCodeOf(fixture.backend->commitSync(at(2), {})), ErrorCode::FencedInstanceId);
 }
 
 }  // namespace

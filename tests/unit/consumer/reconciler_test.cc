@@ -42,7 +42,7 @@ struct CooperativeMember : ConsumerFixture {
     metadata.setTopic("t", 4);
     broker.assignment = {kT0, {"t", 1}};
     for (const TopicPartition& partition : broker.assignment) broker.append(partition, 2);
-    EXPECT_FALSE(backend->subscribe({"t"}, listener));
+    EXPECT_TRUE(backend->subscribe({"t"}, listener));
     EXPECT_EQ(poll().size(), 4U);
     for (const TopicPartition& partition : broker.assignment) broker.append(partition, 2);
     run();
@@ -103,10 +103,9 @@ TEST(CooperativeRebalance, ReportsOnlyThePartitionsThatMoveAndRejoinsToHandThemO
 
 TEST(CooperativeRebalance, ATransactionalLoopGetsNoRecordsUntilItHasTheNewGeneration) {
   CooperativeMember member;
-  ASSERT_FALSE(member.backend->holdForTransactions(/*holds=*/true));
-  OffsetMap resets;
-  ASSERT_FALSE(member.backend->heldResets(resets));
-  ASSERT_FALSE(member.backend->releaseResets(resets));
+  ASSERT_TRUE(member.backend->holdForTransactions(/*holds=*/true));
+  OffsetMap resets = valueOrThrow(member.backend->heldResets());
+  ASSERT_TRUE(member.backend->releaseResets(resets));
   EXPECT_EQ(member.beginRebalance(), Offsets{});
   member.answerJoin();
   member.expireFetches();
@@ -119,7 +118,7 @@ TEST(CooperativeRebalance, ATransactionalLoopGetsNoRecordsUntilItHasTheNewGenera
 
 TEST(CooperativeRebalance, GivesUpAnUnsubscribedTopicBeforeItJoins) {
   CooperativeMember member;
-  ASSERT_FALSE(member.backend->subscribe({"u"}, member.listener));
+  ASSERT_TRUE(member.backend->subscribe({"u"}, member.listener));
   EXPECT_TRUE(member.poll().empty());
   EXPECT_EQ(member.listener->lines, Lines{"revoked t-0 t-1"});
   EXPECT_TRUE(member.answerJoin().ownedPartitions.empty());
@@ -160,7 +159,7 @@ TEST(CooperativeRebalance, CommitDuringJoin) {
   CooperativeMember member;
   member.broker.holdsCommits = true;
   Error result;
-  ASSERT_FALSE(member.backend->commitAsync(std::nullopt, [&](const OffsetMap&, const Error& why) { result = why; }));
+  ASSERT_TRUE(member.backend->commitAsync(std::nullopt, [&](const OffsetMap&, const Error& why) { result = why; }));
   (void)member.beginRebalance();
   member.broker.commitErrors = {ErrorCode::IllegalGeneration};
   member.broker.holdsCommits = false;
@@ -215,17 +214,17 @@ TEST(CooperativeRebalance, MixedAssignors) {
 TEST(CooperativeRebalance, CommitsWithTheNewGenerationBeforeThePollThatAppliesIt) {
   CooperativeMember member;
   (void)member.beginRebalance();
-  EXPECT_EQ(member.backend->commitSync(std::nullopt, {}).code(), ErrorCode::RebalanceInProgress);
+  EXPECT_EQ(errorCodeOf(member.backend->commitSync(std::nullopt, {})), ErrorCode::RebalanceInProgress);
   (void)member.answerJoin();
   member.answerSync({kT0});
-  EXPECT_FALSE(member.backend->commitSync(std::nullopt, {}));
+  EXPECT_TRUE(member.backend->commitSync(std::nullopt, {}));
   EXPECT_EQ(member.broker.committed.at({"t", 1}).offset, 4);
 }
 
 TEST(CooperativeRebalance, ClosingDuringAJoinReportsThePartitionsAsLost) {
   CooperativeMember member;
   (void)member.beginRebalance();
-  EXPECT_FALSE(member.backend->close(1s));
+  EXPECT_TRUE(member.backend->close(1s));
   EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
 }
 
@@ -234,14 +233,12 @@ struct InterruptedListener : ::testing::Test {
   InterruptedListener() {
     fixture.broker.append(kT0, 30);
     listener->inAssigned = [this] {
-      std::int64_t end = 0;
-      throwIfError(fixture.backend->position(kT0, {}, end));
+      std::int64_t end = valueOrThrow(fixture.backend->position(kT0, {}));
       if (listener->lines.size() == 1) fixture.backend->wakeup();
-      OffsetMap committed;
-      throwIfError(fixture.backend->committed({kT0}, {}, committed));
+      OffsetMap committed = valueOrThrow(fixture.backend->committed({kT0}, {}));
       throwIfError(fixture.backend->seek(kT0, {.offset = end - 10}));
     };
-    EXPECT_FALSE(fixture.backend->subscribe({"t"}, listener));
+    EXPECT_TRUE(fixture.backend->subscribe({"t"}, listener));
     EXPECT_THROW((void)fixture.poll(), WakeupException);
   }
   std::shared_ptr<Listener> listener = std::make_shared<Listener>();
@@ -251,17 +248,16 @@ struct InterruptedListener : ::testing::Test {
 TEST_F(InterruptedListener, RunsAgainInTheNextPoll) {
   EXPECT_EQ(fixture.poll().size(), 10U);
   EXPECT_EQ(listener->lines, (Lines{"assigned t-0", "assigned t-0"}));
-  EXPECT_FALSE(fixture.backend->close(1s));
+  EXPECT_TRUE(fixture.backend->close(1s));
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 30);
 }
 
 TEST_F(InterruptedListener, KeepsItsPartitionsOutOfTheLastCommits) {
-  ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
-  OffsetMap resets;
-  ASSERT_FALSE(fixture.backend->heldResets(resets));
+  ASSERT_TRUE(fixture.backend->holdForTransactions(/*holds=*/true));
+  OffsetMap resets = valueOrThrow(fixture.backend->heldResets());
   EXPECT_TRUE(resets.empty()) << "the exactly-once loop would commit them";
-  EXPECT_FALSE(fixture.backend->commitSync(std::nullopt, {}));
-  EXPECT_FALSE(fixture.backend->close(1s));
+  EXPECT_TRUE(fixture.backend->commitSync(std::nullopt, {}));
+  EXPECT_TRUE(fixture.backend->close(1s));
   EXPECT_TRUE(fixture.broker.commits.empty());
 }
 
@@ -270,7 +266,7 @@ TEST(PatternSubscription, JoinsOnlyOnceTheMetadataHasAllTopics) {
   fixture.broker.assignment = {{"t1", 0}};
   fixture.metadata.hasAllTopics_ = false;
   fixture.metadata.setTopic("t1", 1);  // from an earlier call about this topic
-  ASSERT_FALSE(fixture.backend->subscribePattern("t[12]", {}));
+  ASSERT_TRUE(fixture.backend->subscribePattern("t[12]", {}));
   (void)fixture.poll();
   EXPECT_EQ(fixture.broker.joins, 0);
   fixture.metadata.hasAllTopics_ = true;

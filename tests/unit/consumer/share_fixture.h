@@ -1,7 +1,6 @@
 #pragma once
 // A whole share consumer on one thread, in virtual time. The test plays the brokers.
 
-#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 #include <klamm/share_consumer.h>
 
@@ -10,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "consumer/share/network_share_consumer.h"
 #include "consumer_fixture.h"
 #include "support/fakes/fake_metadata.h"
@@ -51,10 +51,10 @@ class ShareFixture : public ::testing::Test {
         {{.id = 1, .host = "one", .port = 9092, .rack = {}}, {.id = 2, .host = "two", .port = 9092, .rack = {}}});
     metadata.setTopic("t", {1, 2}, 0, kId);
     const auto settings = ShareSettings::from(config.set("bootstrap.servers", "one").set("group.id", "g"));
-    backend = ::new NetworkShareConsumer(settings.value(), std::make_unique<Client>(*this));
+    backend = new NetworkShareConsumer(settings.value(), std::make_unique<Client>(*this));
     consumer.emplace(std::unique_ptr<detail::ShareConsumerBackend>(backend), std::move(options));
     consumer->setAcknowledgementCommitCallback([this](const AcknowledgedOffsets& offsets, const Error& error) {
-      results.push_back(fmt::format("{} {}", fmt::join(offsets.begin()->second, ","), errorName(error.code())));
+      results.push_back(formatted("{} {}", joinedWith(offsets.begin()->second, ","), errorName(error.code())));
     });
     consumer->subscribe({"t"});
     EXPECT_EQ(poll(), "");
@@ -99,11 +99,11 @@ class ShareFixture : public ::testing::Test {
   template <class Request>
   static std::string describe(const Request& request) {
     constexpr const char* kTypes[] = {"gap", "accept", "release", "reject", "renew"};
-    std::string line = fmt::format("epoch {}", request.shareSessionEpoch);
+    std::string line = formatted("epoch {}", request.shareSessionEpoch);
     for (const auto& topic : request.topics) {
       for (const auto& partition : topic.partitions) {
         for (const auto& batch : partition.acknowledgementBatches)
-          line += fmt::format(", {} {}-{}", kTypes[batch.acknowledgeTypes.at(0)], batch.firstOffset, batch.lastOffset);
+          line += formatted(", {} {}-{}", kTypes[batch.acknowledgeTypes.at(0)], batch.firstOffset, batch.lastOffset);
       }
     }
     return line;
@@ -115,13 +115,13 @@ class ShareFixture : public ::testing::Test {
       for (const auto& record : consumer->poll(Millis(0))) {
         EXPECT_EQ(record.value, valueAt(record.offset));
         words.push_back(std::to_string(record.offset));
-        if (record.deliveryCount != 1) words.back() += fmt::format("(delivery {})", record.deliveryCount.value());
+        if (record.deliveryCount != 1) words.back() += formatted("(delivery {})", record.deliveryCount.value());
       }
     } catch (const KafkaException& thrown) {
       words.emplace_back(errorName(thrown.error().code()));
     }
     loop.advance({});
-    return fmt::format("{}", fmt::join(words, " "));
+    return joinedWith(words, " ");
   }
   void acknowledge(std::int64_t offset, AcknowledgeType type = AcknowledgeType::Accept) {
     consumer->acknowledge("t", 0, offset, type);

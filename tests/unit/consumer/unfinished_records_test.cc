@@ -68,14 +68,14 @@ class LoopOver : public ::testing::Test {
     fixture->broker.silent = true;
     std::string text;
     for (const auto& record : consumer->poll(Millis(0)))
-      text += fmt::format("{}{}@{}", text.empty() ? "" : " ", record.partition, record.offset);
+      text += formatted("{}{}@{}", text.empty() ? "" : " ", record.partition, record.offset);
     fixture->broker.silent = false;
     fixture->run();
     return text;
   }
   std::string committed() {
     auto& offsets = fixture->broker.committed;
-    return fmt::format("{} {}", offsets[kT0].offset, offsets[kOtherPartition].offset);
+    return formatted("{} {}", offsets[kT0].offset, offsets[kOtherPartition].offset);
   }
   std::string close() {
     consumer->close();

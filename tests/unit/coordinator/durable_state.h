@@ -1,13 +1,13 @@
 #pragma once
 // Prints a shard's durable state as text, so that differences are easy to read.
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "coordinator/group/group_shard.h"
 
 namespace klamm::broker::coordinator {
@@ -15,13 +15,13 @@ namespace klamm::broker::coordinator {
 /// Describes a GroupMetadata record, or the group as it would be recorded now.
 inline std::string describe(const protocol::GroupMetadataValue& value) {
   std::string text =
-      fmt::format("generation {} type '{}' protocol {} leader {} since {}", value.generation, value.protocolType,
-                  value.protocol.value_or("-"), value.leader.value_or("-"), value.currentStateTimestamp);
+      formatted("generation {} type '{}' protocol {} leader {} since {}", value.generation, value.protocolType,
+                value.protocol.value_or("-"), value.leader.value_or("-"), value.currentStateTimestamp);
   for (const auto& member : value.members)
-    text += fmt::format("\n    {} instance {} client {} {} rebalance {} session {} subscription '{}' assignment '{}'",
-                        member.memberId, member.groupInstanceId.value_or("-"), member.clientId, member.clientHost,
-                        member.rebalanceTimeout, member.sessionTimeout, member.subscription.text(),
-                        member.assignment.text());
+    text +=
+        formatted("\n    {} instance {} client {} {} rebalance {} session {} subscription '{}' assignment '{}'",
+                  member.memberId, member.groupInstanceId.value_or("-"), member.clientId, member.clientHost,
+                  member.rebalanceTimeout, member.sessionTimeout, member.subscription.text(), member.assignment.text());
   return text;
 }
 
@@ -30,12 +30,12 @@ inline std::string describe(const ConsumerGroup& group, const std::vector<std::s
   const auto bytesOf = [&](const auto& part) {
     return ::testing::PrintToString(std::string(serialize(ConsumerRecord::of("", "", part))->value->text()));
   };
-  std::string text = fmt::format("consumer group '{}' {} {}, {} classic\n", group.groupId(), bytesOf(group.epoch()),
-                                 bytesOf(group.target()), group.classicMemberCount());
+  std::string text = formatted("consumer group '{}' {} {}, {} classic\n", group.groupId(), bytesOf(group.epoch()),
+                               bytesOf(group.target()), group.classicMemberCount());
   for (const auto& [id, member] : group.members()) {
-    text += fmt::format("    {} {} {} {} static {} matches {}", id, bytesOf(member.metadata), bytesOf(member.target),
-                        bytesOf(member.current), group.staticMember(member.metadata.instanceId) == &member,
-                        group.matchesOf(member.metadata.pattern).list().size());
+    text += formatted("    {} {} {} {} static {} matches {}", id, bytesOf(member.metadata), bytesOf(member.target),
+                      bytesOf(member.current), group.staticMember(member.metadata.instanceId) == &member,
+                      group.matchesOf(member.metadata.pattern).list().size());
     for (const PartitionId& partition : member.target) text += group.isOwned(partition) ? " owned" : " free";
     text += "\n";
   }
@@ -61,17 +61,17 @@ inline std::string durableState(const GroupShard& shard, const std::vector<std::
       continue;
     }
     const ClassicGroup& group = std::get<ClassicGroup>(any);
-    text += fmt::format("group '{}' ", id);
+    text += formatted("group '{}' ", id);
     if (!group.isIn(GroupState::Stable) && !group.isIn(GroupState::Empty)) {
       text += "in a rebalance\n";
       continue;
     }
-    text += fmt::format("{} {}\n", groupStateName(group.state()), describe(group.toRecord()));
+    text += formatted("{} {}\n", groupStateName(group.state()), describe(group.toRecord()));
     for (const auto& [memberId, member] : group.members()) {
       EXPECT_EQ(memberId, member.memberId);
       const std::string* current = member.groupInstanceId ? group.staticMemberId(*member.groupInstanceId) : nullptr;
       text +=
-          fmt::format("    {} type {} static {}\n", memberId, member.protocolType, current == nullptr ? "-" : *current);
+          formatted("    {} type {} static {}\n", memberId, member.protocolType, current == nullptr ? "-" : *current);
     }
     for (const std::string& topic : topics) text += group.isSubscribedTo(topic) ? "    reads " + topic + "\n" : "";
     text += group.knowsSubscriptions() ? "" : "    subscriptions cannot be told\n";
@@ -80,9 +80,9 @@ inline std::string durableState(const GroupShard& shard, const std::vector<std::
   for (const auto& [id, offsetsByTopic] : shard.offsets().groups())
     for (const auto& [topic, partitions] : offsetsByTopic)
       for (const auto& [partition, offset] : partitions)
-        offsets.push_back(fmt::format("'{}' {}-{}: {} epoch {} '{}' at {} until {} of {}", id, topic, partition,
-                                      offset.offset, offset.leaderEpoch, offset.metadata, offset.commitTimestamp,
-                                      offset.expireTimestamp.value_or(-1), offset.topicId.toString()));
+        offsets.push_back(formatted("'{}' {}-{}: {} epoch {} '{}' at {} until {} of {}", id, topic, partition,
+                                    offset.offset, offset.leaderEpoch, offset.metadata, offset.commitTimestamp,
+                                    offset.expireTimestamp.value_or(-1), offset.topicId.toString()));
   std::sort(offsets.begin(), offsets.end());
   for (const std::string& offset : offsets) text += offset + "\n";
   return text;

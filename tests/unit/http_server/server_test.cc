@@ -1,7 +1,6 @@
 #include "http_server/server.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <poll.h>
@@ -14,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.h"
 #include "http_server/host.h"
 #include "support/net/socket.h"
 
@@ -56,8 +56,8 @@ class HttpServer : public testing::Test {
                   entered_.set_value();
                   released_.get_future().wait();
                 }
-                return {200, fmt::format("{} {} {}|{}|{}", request.method, request.path, request.query["q"],
-                                         request.headers["x-token"], request.body)};
+                return {200, formatted("{} {} {}|{}|{}", request.method, request.path, request.query["q"],
+                                       request.headers["x-token"], request.body)};
               }).value();
     port_ = static_cast<std::uint16_t>(std::stoi(server_->url().substr(server_->url().rfind(':') + 1)));
   }
@@ -134,7 +134,7 @@ TEST_F(HttpServer, RefusesHostileRequestsWithoutWaitingForTheirEnd) {
       {413, head("POST /", "Expect: 100-continue\r\nContent-Length: 11\r\n")},
       {400, "\xff\r\n\r\n"}};
   for (const auto& [status, request] : cases) {
-    EXPECT_THAT(exchange(request), AllOf(StartsWith(fmt::format("HTTP/1.1 {}", status)), HasSubstr("X-Always: 1")))
+    EXPECT_THAT(exchange(request), AllOf(StartsWith(formatted("HTTP/1.1 {}", status)), HasSubstr("X-Always: 1")))
         << request.substr(0, 100);
   }
   EXPECT_EQ(handled_, 0);
@@ -153,7 +153,7 @@ TEST_F(HttpServer, ReadsARequestThatArrivesByteByByte) {
 TEST_F(HttpServer, HandlesOneRequestPerConnection) {
   const std::string second = head("GET /second");
   EXPECT_THAT(exchange(head("GET /") + second), AllOf(HasSubstr("Connection: close\r\n"), EndsWith("GET / ||")));
-  EXPECT_THAT(exchange(head("GET /", fmt::format("Content-Length: {}\r\n", second.size())) + second),
+  EXPECT_THAT(exchange(head("GET /", formatted("Content-Length: {}\r\n", second.size())) + second),
               EndsWith("GET / ||"));
   EXPECT_EQ(handled_, 2);
 }
@@ -228,7 +228,7 @@ TEST_F(HttpServer, KeepsItsSocketsFromChildProcessesAndOtherServers) {
   }
   EXPECT_GE(sockets, 3);
   EXPECT_EQ(Server::open({.purpose = "tests", .port = port_}, {}).error().context(),
-            fmt::format("cannot listen for tests on 127.0.0.1:{}: Address already in use", port_));
+            formatted("cannot listen for tests on 127.0.0.1:{}: Address already in use", port_));
 }
 
 }  // namespace

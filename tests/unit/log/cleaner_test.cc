@@ -68,7 +68,7 @@ class Compaction : public testing::Test {
 
 TEST_F(Compaction, KeepsTheNewestValueOfEachKeyWithEveryCodec) {
   for (int codec = 0; codec <= 4; ++codec) {
-    write(fmt::format("a={0} k{0}=v b={0}", codec), {.compression = {*compress::compressionFromId(codec)}});
+    write(formatted("a={0} k{0}=v b={0}", codec), {.compression = {*compress::compressionFromId(codec)}});
     roll();
   }
   EXPECT_EQ(cleanAfter(0), "1:k0=v 4:k1=v 7:k2=v 10:k3=v 12:a=4 13:k4=v 14:b=4 15:z=z");
@@ -269,7 +269,7 @@ void writeGrowingSegments(PartitionLog& log) {
   store(log, marker(7, /*isCommit=*/false));
   for (int i = 0; i < 4; ++i) {
     std::string text;
-    for (int key = 0; key < 18; ++key) text += fmt::format("{}.{}=~ ", i, key);
+    for (int key = 0; key < 18; ++key) text += formatted("{}.{}=~ ", i, key);
     store(log, keyed(text, {}, 1000));
     if (i % 2 == 1) {
       ASSERT_TRUE(log.roll(kNow));
@@ -318,7 +318,7 @@ TEST(CompactionRecovery, CrashInSwap) {
   for (std::uint64_t seed = 0; seed < 4; ++seed) {
     bool isFinished = false;
     for (int calls = 1; !isFinished; ++calls) {
-      SCOPED_TRACE(fmt::format("seed {}, {} calls", seed, calls));
+      SCOPED_TRACE(formatted("seed {}, {} calls", seed, calls));
       FaultyDisk disk(seed * 1000 + static_cast<std::uint64_t>(calls));
       auto log = open(disk, 0).value();
       ASSERT_TRUE(disk.sync(std::vector<std::string>{"/", "/data"}));

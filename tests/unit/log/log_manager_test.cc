@@ -51,6 +51,13 @@ class LogManagerTest : public testing::Test {
   std::function<Executor&(std::size_t)> workerAt_ = sharedWorker(worker_);
 };
 
+TEST(CleanMark, HasKafkasFormat) {
+  EXPECT_EQ(cleanMark(7), R"({"version":0,"brokerEpoch":7})");
+  EXPECT_EQ(cleanMarkEpoch(cleanMark(INT64_MAX)), INT64_MAX);
+  for (const char* mark : {"", "{}", "7", R"({"version":0,"brokerEpoch":7)"})
+    EXPECT_EQ(cleanMarkEpoch(mark), -1) << mark;
+}
+
 TEST_F(LogManagerTest, RejectsASecondManagerOnTheSameDirectory) {
   MemoryDisk disk;
   auto first = open(disk);
@@ -108,7 +115,7 @@ TEST_F(LogManagerTest, AfterAPowerLossAcceptsAnOffsetGapOnlyBelowTheCleanerCheck
     ASSERT_TRUE(disk.remove("/data/orders-0/" + segmentFileName(5, ".log")));
     ASSERT_TRUE(disk.write("/data/.klamm_boot", asBytes("earlier")));
     ASSERT_TRUE(disk.write("/data/cleaner-offset-checkpoint",
-                           asBytes(std::string_view(fmt::format("0\n1\norders 0 {}\n", cleaned)))));
+                           asBytes(std::string_view(formatted("0\n1\norders 0 {}\n", cleaned)))));
     manager = *open(disk);
     EXPECT_EQ(manager->openLog({"orders", 0}, kTopicId, compacted).value()->logEndOffset(), cleaned == 10 ? 15 : 5);
   }

@@ -219,9 +219,9 @@ TEST_F(LoopTime, DISABLED_EachListOfEachRequest) {
           (void)meter_.takeLongest();
           const auto counter = serve(*handler, version, body);
           const double longest = std::chrono::duration<double, std::milli>(meter_.takeLongest()).count();
-          std::cout << fmt::format("{:9.2f} ms  {} v{} {} x {} {}  ({} bytes, response {} {})\n", longest, api.name,
-                                   version, path, length, sameNames ? "same" : "unique", body.size(), counter->bytes,
-                                   counter->closed ? counter->closed.message() : "");
+          std::cout << formatted("{:9.2f} ms  {} v{} {} x {} {}  ({} bytes, response {} {})\n", longest, api.name,
+                                 version, path, length, sameNames ? "same" : "unique", body.size(), counter->bytes,
+                                 counter->closed ? counter->closed.message() : "");
         }
       }
     }

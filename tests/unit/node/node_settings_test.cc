@@ -94,7 +94,7 @@ TEST(NodeCompression, FollowsTheBrokerDefaultAndTheTopicAtRunTime) {
   const auto& compression = node.node->context().replicas.find(kFirstOrders)->log().config().compression;
   const auto describe = [&] {
     return compression
-               ? fmt::format("{} {}", compress::compressionName(compression->type), compression->level.value_or(0))
+               ? formatted("{} {}", compress::compressionName(compression->type), compression->level.value_or(0))
                : "producer";
   };
   EXPECT_EQ(describe(), "producer");

@@ -3,6 +3,7 @@
 
 #include <ctime>
 
+#include "base/format.h"
 #include "image/features.h"
 #include "protocol/00_produce.h"
 #include "protocol/01_fetch.h"
@@ -206,7 +207,7 @@ class PopulatedNode : private ServingNode {
         .brokerId = 100 + names_, .clusterId = context().clusterId, .incarnationId = Uuid::random(*random_)};
     image::addSupportedFeatures(broker.features);
     for (int i = 0; i < 2 * size_; ++i) {
-      broker.listeners.push_back({.name = fmt::format("L{:05}", i), .host = "host"});
+      broker.listeners.push_back({.name = formatted("L{:05}", i), .host = "host"});
       broker.logDirs.push_back(Uuid::random(*random_));
     }
     call(broker, /*version=*/4);

@@ -118,6 +118,7 @@ TEST_F(ProducerApi, FlushTimesOutAndKeepsTheRecords) {
   client->network().hold = true;
   auto sent = producer.send({.topic = "t", .value = "x"});
   EXPECT_THROW(producer.flush(10ms), TimeoutException);
+  EXPECT_THROW(producer.flush(-1ns), TimeoutException);
   EXPECT_THROW(producer.flush(-1ms), IllegalArgumentException);
   client->network().respondToHeld();
   producer.flush(1h);
@@ -464,6 +465,14 @@ TEST_F(ProducerApi, ANegativeTimeoutDoesNotClose) {
   EXPECT_THROW(producer.close(-1ms), IllegalArgumentException);
   EXPECT_THROW(producer.closeAsync({}, -1ms), IllegalArgumentException);
   EXPECT_NO_THROW(producer.send({.topic = "t"}, nullptr));
+}
+
+TEST_F(ProducerApi, APassedDeadlineClosesWithoutWaiting) {
+  auto producer = start();
+  client->network().hold = true;
+  auto sent = producer.send({.topic = "t", .value = "x"});
+  producer.close(-1ns);
+  EXPECT_EQ(errorCodeOf(sent.result()), ErrorCode::Closed);
 }
 
 }  // namespace

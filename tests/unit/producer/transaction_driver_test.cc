@@ -37,12 +37,12 @@ class Transactions : public SenderHarness {
     EXPECT_EQ(call(Call::Init), kOk);
     EXPECT_EQ(call(Call::Begin), kOk);
   }
-  ErrorCode call(Call which) { return transactions->call(which).code(); }
+  ErrorCode call(Call which) { return errorCodeOf(transactions->call(which)); }
   ErrorCode sendOffsets(std::int64_t offset = 3) {
     const GroupOffsets offsets{
         {{{"in", 0}, {.offset = offset}}},
         {.groupId = "g", .generationId = 4, .memberId = "member", .groupInstanceId = "instance"}};
-    return transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>(offsets)).code();
+    return errorCodeOf(transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>(offsets)));
   }
   void respondToFeatures(std::int16_t level, std::int16_t initVersion = 5) {
     protocol::ApiVersionsResponse response;
@@ -64,9 +64,9 @@ class Transactions : public SenderHarness {
   std::string respondToOffsets(ErrorCode code = kOk) {
     auto commit = network.take<protocol::TxnOffsetCommitRequest>();
     if (!commit) return "none";
-    const auto summary = fmt::format("v{} to {}: {} {} {}", commit.options().maxVersion, commit.node,
-                                     commit.request.generationIdOrMemberEpoch, commit.request.memberId,
-                                     commit.request.groupInstanceId.value_or(""));
+    const auto summary = formatted("v{} to {}: {} {} {}", commit.options().maxVersion, commit.node,
+                                   commit.request.generationIdOrMemberEpoch, commit.request.memberId,
+                                   commit.request.groupInstanceId.value_or(""));
     protocol::TxnOffsetCommitResponse response;
     response.topics.emplace_back().partitions.emplace_back().errorCode = code;
     commit.respond(response);
@@ -76,8 +76,8 @@ class Transactions : public SenderHarness {
   std::string respondToEnd(ErrorCode code = kOk, ProducerIdentity nextIdentity = {7, 6}) {
     auto end = network.take<protocol::EndTxnRequest>();
     if (!end) return "none";
-    const auto summary = fmt::format("v{} to {}: {} epoch {}", end.options().maxVersion, end.node,
-                                     end.request.committed ? "commit" : "abort", end.request.producerEpoch);
+    const auto summary = formatted("v{} to {}: {} epoch {}", end.options().maxVersion, end.node,
+                                   end.request.committed ? "commit" : "abort", end.request.producerEpoch);
     end.respond({.errorCode = code, .producerId = nextIdentity.id, .producerEpoch = nextIdentity.epoch});
     return summary;
   }
@@ -86,7 +86,7 @@ class Transactions : public SenderHarness {
     TakenRequest taken = takeProduceRequest();
     const SentBatch batch = onlyBatchOf(taken);
     respondWithSuccess(std::move(taken));
-    return fmt::format("{}/{}/{}", batch.producerId, batch.epoch, batch.sequence);
+    return formatted("{}/{}/{}", batch.producerId, batch.epoch, batch.sequence);
   }
   std::string produce(bool addsPartition = false) {
     send("a");
@@ -149,7 +149,7 @@ TEST_F(Transactions, ANewClusterEndsTheProducer) {
   metadata.setClusterId("new");
   advance(0ms);
   EXPECT_THAT(results, ElementsAre("a!INVALID_PRODUCER_ID_MAPPING"));
-  EXPECT_TRUE(transactions->call(Call::Commit).fatal());
+  EXPECT_TRUE(transactions->call(Call::Commit).error_or({}).fatal());
   EXPECT_EQ(pendingRequestCount(), 0U);
 }
 
@@ -175,7 +175,7 @@ TEST_F(Transactions, V1AddsEachPartitionOncePerTransactionAndKeepsItsSequences) 
 
 TEST_F(Transactions, IllegalCallsAreRejectedAndEmptyTransactionsSendNothing) {
   open(2);
-  EXPECT_THAT(transactions->call(Call::Begin).message(), HasSubstr("already open"));
+  EXPECT_THAT(transactions->call(Call::Begin).error_or({}).message(), HasSubstr("already open"));
   EXPECT_EQ(call(Call::Commit), kOk);
   for (const Call illegal : {Call::Init, Call::Commit, Call::Abort}) EXPECT_EQ(call(illegal), ErrorCode::IllegalState);
   EXPECT_EQ(sendOffsets(), ErrorCode::IllegalState);
@@ -218,8 +218,8 @@ TEST_F(Transactions, EveryErrorOfAProducerThatFailedToInitializeIsFatal) {
   EXPECT_EQ(call(Call::Init), kPending);
   respondToFeatures(2);
   network.take<InitProducerIdRequest>().respond({.errorCode = ErrorCode::InvalidTransactionTimeout});
-  for (const Error& error :
-       {transactions->call(Call::Init), transactions->call(Call::Begin), transactions->sendError()}) {
+  for (const Error& error : {transactions->call(Call::Init).error_or({}), transactions->call(Call::Begin).error_or({}),
+                             transactions->sendError()}) {
     EXPECT_EQ(error.code(), ErrorCode::InvalidTransactionTimeout);
     EXPECT_TRUE(error.fatal());
   }
@@ -308,7 +308,7 @@ TEST_F(Transactions, EndTxnIsRepeatedUnchangedAfterTheCoordinatorMoves) {
   produce();
   EXPECT_EQ(call(Call::Commit), kPending);
   respondToEnd(ErrorCode::NetworkException);
-  EXPECT_THAT(transactions->call(Call::Abort).message(), HasSubstr("commit the transaction timed out"));
+  EXPECT_THAT(transactions->call(Call::Abort).error_or({}).message(), HasSubstr("commit the transaction timed out"));
   advance(1s);
   EXPECT_EQ(respondToEnd(ErrorCode::ConcurrentTransactions), "v5 to 11: commit epoch 5");
   advance(2ms);
@@ -333,7 +333,7 @@ TEST_F(Transactions, ATimedOutV2ProducerAbortsAndContinues) {
   send("a");
   EXPECT_EQ(call(Call::Commit), kPending);
   respondWithError(takeProduceRequest(), ErrorCode::InvalidProducerEpoch);
-  const Error error = transactions->call(Call::Commit);
+  const Error error = transactions->call(Call::Commit).error_or({});
   EXPECT_TRUE(error.abortable() && !error.fatal());
   EXPECT_THAT(error.message(), HasSubstr("INVALID_PRODUCER_EPOCH"));
   EXPECT_FALSE(append("b"));
@@ -574,7 +574,7 @@ TEST_F(Transactions, TheBatchAfterARejectedOneIsAbortable) {
 
 TEST_F(Transactions, SendingNoOffsetsNeedsNoTransaction) {
   create();
-  EXPECT_FALSE(transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>()));
+  EXPECT_TRUE(transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>()));
 }
 
 TEST_F(Transactions, OffsetsAreRetriedForMaxBlockAndAFailureNamesItsCause) {

@@ -29,6 +29,16 @@ TEST(RecordBatch, ReadsKafkaBatchWithNullAndEmptyFields) {
   EXPECT_EQ(describeAll(batch), (std::vector<std::string>{"0@0 k1=v1", "1@300 ~=", "2@-3 =~ [h1=x] [=~] [h1=]"}));
 }
 
+TEST(RecordBatch, AnOffsetBeyondTheLargestWrapsAsInJava) {
+  const Buffer bytes = fromHex(golden::kThree);
+  BatchHeader header = view(bytes).header();
+  header.baseOffset = INT64_MAX;
+  RecordReader reader(header, view(bytes).records(1000)->bytes());
+  std::vector<std::int64_t> offsets;
+  for (RecordView record; reader.next(record);) offsets.push_back(record.offset);
+  EXPECT_EQ(offsets, (std::vector<std::int64_t>{INT64_MAX, INT64_MIN, INT64_MIN + 1}));
+}
+
 TEST(RecordBatch, ReadsProducerStateAndFlagsOfATransactionalBatch) {
   const RecordBatchView batch = view(fromHex(golden::kTransactional));
   const BatchHeader& header = batch.header();

@@ -1,16 +1,16 @@
 #include "registry/history.h"
 
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "base/format.h"
 #include "registry/state.h"
 
 namespace klamm::registry {
 namespace {
 
 std::string change(int sequence, std::string_view text = "") {
-  return fmt::format(R"({{"sequence":{0},"action":"register","subject":"s","version":{0},"id":{0},"schema":"{0}{1}"}})",
-                     sequence, text);
+  return formatted(R"({{"sequence":{0},"action":"register","subject":"s","version":{0},"id":{0},"schema":"{0}{1}"}})",
+                   sequence, text);
 }
 
 struct Instance {

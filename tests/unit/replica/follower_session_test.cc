@@ -1,7 +1,8 @@
 #include "replica/follower_session.h"
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
+
+#include "base/format.h"
 
 namespace klamm::broker {
 namespace {
@@ -14,13 +15,13 @@ class FollowerSessionTest : public testing::Test {
     for (const std::int32_t partition : marked) session_.mark(key(partition));
     std::string text;
     for (const auto& changed : session_.takeChanged(key(0)))
-      if (session_.list(changed)) text += fmt::format(" +{}", changed.partition);
+      if (session_.list(changed)) text += formatted(" +{}", changed.partition);
     beforeSending();
     protocol::FetchRequest request;
     session_.fill(request);
     for (const auto& topic : request.forgottenTopicsData)
-      for (const std::int32_t partition : topic.partitions) text += fmt::format(" -{}", partition);
-    return fmt::format("{}/{}{}", request.sessionId, request.sessionEpoch, text);
+      for (const std::int32_t partition : topic.partitions) text += formatted(" -{}", partition);
+    return formatted("{}/{}{}", request.sessionId, request.sessionEpoch, text);
   }
   bool respond(std::int32_t id, ErrorCode error = ErrorCode::None) {
     protocol::FetchResponse response;

@@ -145,7 +145,7 @@ TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
   response.records = BufferChain(Buffer::adopt(std::move(bytes)));
   EXPECT_EQ(follow(*log_.log, 0, /*hasMatched=*/true, response, 0), FollowResult::Appended);
   EXPECT_EQ(log_->logEndOffset(), header.nextOffset());
-  EXPECT_TRUE(disk_.has(fmt::format("{}/{:020}.log", log_->directory(), kJump)));
+  EXPECT_TRUE(disk_.has(formatted("{}/{:020}.log", log_->directory(), kJump)));
 }
 
 TEST_F(FollowerAtLogStart, KeepsItsOffsetsInOrderWhateverTheLeaderReports) {

@@ -56,7 +56,7 @@ class Cleaning : public ReplicaManagerTest {
   void interruptEverywhere(const std::function<void()>& interrupt, const std::function<void()>& check) {
     bool isFinished = false;
     for (int jobs = 0; !isFinished; ++jobs) {
-      SCOPED_TRACE(fmt::format("after {} jobs", jobs));
+      SCOPED_TRACE(formatted("after {} jobs", jobs));
       cleaner_.reset();
       ASSERT_TRUE(manager_->remove(kOrders));
       logs_->saveCheckpoints({});

@@ -141,6 +141,8 @@ TEST_F(OAuthClient, SettingsThatCannotWorkSayWhatToSet) {
   keys["sasl.login.callback.handler.class"] =
       "shaded.org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler";
   EXPECT_EQ(logInWithSettings(), "sasl.oauthbearer.token.endpoint.url must be an https:, http: or file: URL");
+  keys["sasl.oauthbearer.token.endpoint.url"] = "https:///app:secret@idp";
+  EXPECT_EQ(logInWithSettings(), "sasl.oauthbearer.token.endpoint.url must be an https:, http: or file: URL");
   keys["sasl.oauthbearer.token.endpoint.url"] = kEndpoint;
   EXPECT_THAT(logInWithSettings(), HasSubstr("needs sasl.oauthbearer.client.credentials.client.id"));
   keys["sasl.oauthbearer.assertion.claim.iss"] = "app";
@@ -149,10 +151,6 @@ TEST_F(OAuthClient, SettingsThatCannotWorkSayWhatToSet) {
   EXPECT_THAT(logInWithSettings(), StartsWith("sasl.oauthbearer.jwt.retriever.class=com.example.Retriever names"));
   setOptions("extension_auth=x");
   EXPECT_THAT(logInWithSettings(), HasSubstr("cannot name a SASL extension"));
-}
-
-TEST(OAuthMessages, UrlsLoseTheirSecrets) {
-  EXPECT_EQ(printableUrl("https://app:secret@idp:8443/a@b?key=secret"), "https://idp:8443/a@b");
 }
 
 }  // namespace

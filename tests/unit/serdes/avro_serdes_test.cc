@@ -15,8 +15,8 @@ struct Order {
 KLAMM_AVRO_FIELDS(Order, item);
 
 std::string orderSchema(std::string_view firstField = "") {
-  return fmt::format(R"({{"type":"record","name":"shop.Order","fields":[{}{{"name":"item","type":"string"}}]}})",
-                     firstField);
+  return formatted(R"({{"type":"record","name":"shop.Order","fields":[{}{{"name":"item","type":"string"}}]}})",
+                   firstField);
 }
 constexpr std::string_view kCount = R"({"name":"count","type":"int","default":1},)";
 const std::string kGuid = "61626364-6566-6768-696a-6b6c6d6e6f70";
@@ -24,7 +24,7 @@ const std::string kGuid = "61626364-6566-6768-696a-6b6c6d6e6f70";
 struct AvroSerdes : SerdesTest {
   AvroSerdes() { serve(orderSchema(), kGuid); }
   void serve(const std::string& text, const std::string& guid) {
-    const Response response = schema(text, fmt::format(R"(,"id":1,"version":1,"guid":"{}")", guid));
+    const Response response = schema(text, formatted(R"(,"id":1,"version":1,"guid":"{}")", guid));
     responses = {{"POST /subjects/t-value/versions", response},
                  {"POST /subjects/t-value", response},
                  {"GET /subjects/t-value/versions/latest", response},
@@ -95,10 +95,10 @@ TEST_F(AvroSerdes, ConvertsToTheLatestSchemaOrAGivenId) {
 TEST_F(AvroSerdes, TheOwnSchemaChoosesTheBranchAndChecksTheValue) {
   const Config latest{{"use.latest.version", true}};
   const auto event = [](const char* name, const char* more = "") {
-    return fmt::format(R"({{"type":"record","name":"{}","fields":[{{"name":"id","type":"string","default":""{}}}]}})",
-                       name, more);
+    return formatted(R"({{"type":"record","name":"{}","fields":[{{"name":"id","type":"string","default":""{}}}]}})",
+                     name, more);
   };
-  serve(fmt::format("[{},{},{}]", event("Created"), event("Deleted"), orderSchema(kCount)), kGuid);
+  serve(formatted("[{},{},{}]", event("Created"), event("Deleted"), orderSchema(kCount)), kGuid);
   const auto generic = avroSerializer(registry, event("Deleted"), latest);
   EXPECT_EQ(write(generic, AvroValue::record({{"id", "a"}})), framed(1, "\2\2a"));
   EXPECT_FAILS(write(generic, AvroValue::record({{"Id", "a"}})), "has no field");
@@ -201,7 +201,7 @@ struct AvroTable : SerdesTest {
     if (!row.find("subjects")) return;
     for (const JsonTree& subject : row.find("subjects")->items) {
       for (std::size_t i = 0; i < subject.items.size(); ++i) {
-        const std::string request = fmt::format("GET /subjects/{}/versions/{}?deleted=true", subject.key, i + 1);
+        const std::string request = formatted("GET /subjects/{}/versions/{}?deleted=true", subject.key, i + 1);
         responses[request] = responseFor(subject.items[i]);
       }
     }

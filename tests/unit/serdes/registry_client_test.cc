@@ -18,7 +18,7 @@ struct RegistryClient : SerdesTest {
     reader = avroDeserializer(connect(config));
     requests.clear();
   }
-  void add(int id) { responses[fmt::format("GET /schemas/ids/{}", id)] = schema(R"("long")"); }
+  void add(int id) { responses[formatted("GET /schemas/ids/{}", id)] = schema(R"("long")"); }
   std::int64_t readId(int id) { return read(reader, framed(id, "\x0e")).asLong(); }
   void beSilent() {
     otherwise = [this](const HttpRequest& request) -> Response {
@@ -256,7 +256,7 @@ TEST_F(RegistryClient, MovesPastASilentServerAndStaysWithTheNext) {
   beSilent();
   start({{"schema.registry.url", "http://a:b@silent, http://u:p%40@other/api/"}});
   for (const int id : {1, 2}) {
-    responses[fmt::format("GET http://other/api/schemas/ids/{}", id)] = schema(R"("long")");
+    responses[formatted("GET http://other/api/schemas/ids/{}", id)] = schema(R"("long")");
     EXPECT_EQ(readId(id), 7);
   }
   ASSERT_EQ(requests.size(), 3U);
@@ -367,8 +367,7 @@ TEST(SchemaSource, VisitsEachReferenceOnceAndBoundsTheDepth) {
   const auto lookUp = [&](const SchemaReference& reference) {
     const int next = reference.version + 1;
     Schema schema;
-    if (next <= last)
-      schema.references = {{fmt::format("a{}", next), "s", next}, {fmt::format("b{}", next), "s", next}};
+    if (next <= last) schema.references = {{formatted("a{}", next), "s", next}, {formatted("b{}", next), "s", next}};
     return schema;
   };
   const auto imports = serdes::resolveReferences(lookUp({}), lookUp).value().imports;

@@ -11,7 +11,7 @@
 namespace klamm::tools {
 namespace {
 
-std::string formatted(std::string_view formatter, std::optional<Buffer> key, std::optional<Buffer> value) {
+std::string viaFormatter(std::string_view formatter, std::optional<Buffer> key, std::optional<Buffer> value) {
   RecordFormatter::Record record;
   record.timestamp = 1700000000000;
   if (key) record.key = key->view();
@@ -29,21 +29,22 @@ const Buffer kGroupKey = fromHex("0002000167");
 TEST(Formatters, PrintCommittedOffsets) {
   const std::string key = R"({"key":{"type":1,"data":{"group":"g","topic":"orders","partition":2}},"value":)";
   for (const char* name : {"OffsetsMessageFormatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter"}) {
-    EXPECT_EQ(formatted(name, kOffsetKey, kOffsetValue),
+    EXPECT_EQ(viaFormatter(name, kOffsetKey, kOffsetValue),
               key + R"({"version":3,"data":{"offset":42,"leaderEpoch":5,"metadata":"m\"e","commitTimestamp":17}}})");
   }
-  EXPECT_EQ(formatted("OffsetsMessageFormatter", kOffsetKey, std::nullopt), key + "null}");
+  EXPECT_EQ(viaFormatter("OffsetsMessageFormatter", kOffsetKey, std::nullopt), key + "null}");
 }
 
 TEST(Formatters, PrintOnlyTheirOwnRecordTypes) {
-  EXPECT_EQ(formatted("GroupMetadataMessageFormatter", kGroupKey, std::nullopt),
+  EXPECT_EQ(viaFormatter("GroupMetadataMessageFormatter", kGroupKey, std::nullopt),
             R"({"key":{"type":2,"data":{"group":"g"}},"value":null})");
-  EXPECT_EQ(formatted("ShareGroupMessageFormatter", fromHex("000b00027367"), fromHex("000000000003000000000000000000")),
-            R"({"key":{"type":11,"data":{"groupId":"sg"}},"value":{"version":0,"data":{"epoch":3,"metadataHash":0}}})");
-  EXPECT_EQ(formatted("OffsetsMessageFormatter", kGroupKey, std::nullopt), "");
-  EXPECT_EQ(formatted("GroupMetadataMessageFormatter", kOffsetKey, kOffsetValue), "");
-  EXPECT_EQ(formatted("OffsetsMessageFormatter", std::nullopt, kOffsetValue), "");
-  EXPECT_EQ(formatted("OffsetsMessageFormatter", fromHex("0063"), kOffsetValue), "");
+  EXPECT_EQ(
+      viaFormatter("ShareGroupMessageFormatter", fromHex("000b00027367"), fromHex("000000000003000000000000000000")),
+      R"({"key":{"type":11,"data":{"groupId":"sg"}},"value":{"version":0,"data":{"epoch":3,"metadataHash":0}}})");
+  EXPECT_EQ(viaFormatter("OffsetsMessageFormatter", kGroupKey, std::nullopt), "");
+  EXPECT_EQ(viaFormatter("GroupMetadataMessageFormatter", kOffsetKey, kOffsetValue), "");
+  EXPECT_EQ(viaFormatter("OffsetsMessageFormatter", std::nullopt, kOffsetValue), "");
+  EXPECT_EQ(viaFormatter("OffsetsMessageFormatter", fromHex("0063"), kOffsetValue), "");
 }
 
 TEST(Formatters, NameTheStateOfATransaction) {
@@ -62,13 +63,13 @@ TEST(Formatters, NameTheStateOfATransaction) {
            R"(","transactionPartitions":[],"transactionLastUpdateTimestampMs":0,"transactionStartTimestampMs":0}}})";
   };
   const Buffer key = fromHex("000000027478");
-  EXPECT_EQ(formatted("TransactionLogMessageFormatter", key, value("04")), expected("CompleteCommit"));
-  EXPECT_EQ(formatted("TransactionLogMessageFormatter", key, value("08")), expected("8"));
+  EXPECT_EQ(viaFormatter("TransactionLogMessageFormatter", key, value("04")), expected("CompleteCommit"));
+  EXPECT_EQ(viaFormatter("TransactionLogMessageFormatter", key, value("08")), expected("8"));
 }
 
 TEST(Formatters, RejectBytesThatAreNotAValidRecord) {
   const auto refused = [](std::string_view key, std::string_view value) {
-    EXPECT_THROW(formatted("OffsetsMessageFormatter", fromHex(key), fromHex(value)), KafkaException)
+    EXPECT_THROW(viaFormatter("OffsetsMessageFormatter", fromHex(key), fromHex(value)), KafkaException)
         << key << ' ' << value;
   };
   refused("00", "00");
@@ -80,13 +81,13 @@ TEST(Formatters, RejectBytesThatAreNotAValidRecord) {
 
 TEST(Formatters, LoggingFormatterAlsoWritesToStderr) {
   const test::CapturedStderr captured;
-  EXPECT_EQ(formatted("LoggingMessageFormatter", fromHex("6b"), fromHex("76")), "v\n");
-  EXPECT_EQ(formatted("LoggingMessageFormatter", std::nullopt, fromHex("76")), "v\n");
+  EXPECT_EQ(viaFormatter("LoggingMessageFormatter", fromHex("6b"), fromHex("76")), "v\n");
+  EXPECT_EQ(viaFormatter("LoggingMessageFormatter", std::nullopt, fromHex("76")), "v\n");
   EXPECT_EQ(captured.text(), "CreateTime:1700000000000, key:k, value:v\nCreateTime:1700000000000, key:null value:v\n");
 }
 
 TEST(Formatters, UnknownClassesAreRejected) {
-  EXPECT_EQ(formatted("NoOpMessageFormatter", fromHex("6b"), fromHex("76")), "");
+  EXPECT_EQ(viaFormatter("NoOpMessageFormatter", fromHex("6b"), fromHex("76")), "");
   EXPECT_THROW((void)formatterOf("com.example.MyMessageFormatter", {}), UsageError);
   EXPECT_THROW((void)formatterOf("MyDefaultMessageFormatter", {}), UsageError);
 }

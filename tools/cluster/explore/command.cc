@@ -1,13 +1,12 @@
 // klamm explore: the driver whose steps are commands. Each run has a process of `klamm cluster start`.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <exception>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/format.h"
 #include "base/process.h"
 #include "base/text.h"
 #include "cluster/explore/program.h"
@@ -63,7 +62,7 @@ constexpr int kMaxJobs = 64;
   std::vector<std::string> words;
   const auto find = [](std::string_view name) { return std::ranges::find(kExploreOptions, name, &Option::name); };
   for (const Option& option : std::span(find(first), find(last) + 1)) {
-    const std::string name = fmt::format("--{}", option.name);
+    const std::string name = formatted("--{}", option.name);
     if (option.takes == Takes::Nothing && arguments.has(option.name)) words.push_back(name);
     for (const std::string& value : arguments.all(option.name))
       if (option.takes == Takes::Value) words.insert(words.end(), {name, value});
@@ -92,7 +91,7 @@ class ExploreCommand {
   /// Returns the exit code.
   int run() {
     const int jobs = arguments_.int32("jobs").value_or(1);
-    if (jobs < 1 || jobs > kMaxJobs) throw UsageError(fmt::format("--jobs must be 1 to {}", kMaxJobs));
+    if (jobs < 1 || jobs > kMaxJobs) throw UsageError(formatted("--jobs must be 1 to {}", kMaxJobs));
     if (jobs > 1 && arguments_.port("port").value_or(0) + arguments_.port("registry-port").value_or(0) != 0)
       throw UsageError("--jobs cannot be combined with a fixed port, because each run has its own cluster");
     std::vector<Thread> workers;
@@ -166,8 +165,7 @@ class ExploreCommand {
 
   [[nodiscard]] explore::Outcome runOnNewCluster(const explore::Fault& fault) const {
     LaunchOptions start{{platform::programPath(), "cluster", "start", "--json", "--fault-port=0"}, ownEnvironment()};
-    for (const char* key : explore::kInternalPartitionKeys)
-      start.command.push_back(fmt::format("--override={}=1", key));
+    for (const char* key : explore::kInternalPartitionKeys) start.command.push_back(formatted("--override={}=1", key));
     start.command.insert(start.command.end(), clusterOptions_.begin(), clusterOptions_.end());
     start.lastSignal = SIGTERM;  // it removes its directory
     ProcessTree cluster(start);
@@ -235,7 +233,7 @@ int runExplorer(const Command& command, const Call& call) {
     auto wrapped = readWrappingCall(command, call);
     return wrapped ? ExploreCommand(wrapped->arguments, std::move(wrapped->command), stop).run() : 0;
   } catch (const std::exception& error) {
-    say(fmt::format("{}\nSee {} --help", error.what(), call.name));
+    say(formatted("{}\nSee {} --help", error.what(), call.name));
     if (std::count(call.words.begin(), std::ranges::find(call.words, "--"), "--json") != 0)
       print(explore::Report{.error = {error.what()}}.json() + "\n");
     return kNothingExplored;

@@ -1,7 +1,6 @@
 #include "cluster/explore/process_tree.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/format.h"
 #include "base/platform/descendants.h"
 #include "base/platform/files.h"
 #include "base/process.h"
@@ -34,7 +34,7 @@ class Executable {
  public:
   explicit Executable(const LaunchOptions& launch)
       : launch_(launch), problem_("cannot run " + launch.command.front() + ": ") {
-    for (const auto& [name, value] : launch.environment) variables_.push_back(fmt::format("{}={}", name, value));
+    for (const auto& [name, value] : launch.environment) variables_.push_back(formatted("{}={}", name, value));
     for (std::vector<std::string>* list : {&launch_.command, &variables_}) {
       for (std::string& word : *list) pointers_.push_back(word.data());
       pointers_.push_back(nullptr);
@@ -137,7 +137,7 @@ PropertyMap ownEnvironment() {
 }
 
 ProcessTree::Pipe::Pipe() {
-  if (platform::openPipe(ends) != 0) throw ToolError(fmt::format("cannot create a pipe: {}", std::strerror(errno)));
+  if (platform::openPipe(ends) != 0) throw ToolError(formatted("cannot create a pipe: {}", std::strerror(errno)));
 }
 
 ProcessTree::Pipe::~Pipe() {
@@ -153,7 +153,7 @@ ProcessTree::ProcessTree(const LaunchOptions& launch) {
   Executable executable(launch);
   const WithoutSignals blocked;
   keeper_ = ::fork();
-  if (keeper_ < 0) throw ToolError(fmt::format("cannot start a process: {}", std::strerror(errno)));
+  if (keeper_ < 0) throw ToolError(formatted("cannot start a process: {}", std::strerror(errno)));
   if (keeper_ == 0) {
     ::dup2(control_.ends[0], kControlPipe);
     ::dup2(output_.ends[1], STDOUT_FILENO);

@@ -1,7 +1,5 @@
 #include "cluster/explore/program.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
 #include <sys/wait.h>
@@ -13,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/format.h"
 #include "common/tools.h"
 
 namespace klamm::tools {
@@ -44,14 +43,14 @@ class LagProbe {
     try {
       std::map<std::string, OffsetMap> committed;  // read before all ends, because one group may feed another
       for (const std::string& group : groups) {
-        if (trial.topicsOf(group).empty()) return {fmt::format("group {} had read no topic", group)};
+        if (trial.topicsOf(group).empty()) return {formatted("group {} had read no topic", group)};
         committed[group] =
             admin_.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = kLagTimeout}).values.at(group).get();
         if (committed[group].empty()) committed[group] = startOffsetsOf(group);
       }
       return lagAfter(committed, trial);
     } catch (const KafkaException& error) {  // a node may be restarting
-      return {fmt::format("the lag could not be read ({})", error.what())};
+      return {formatted("the lag could not be read ({})", error.what())};
     }
   }
 
@@ -63,7 +62,7 @@ class LagProbe {
     for (const auto& [group, offsets] : committed) {
       for (const std::string& topic : trial.topicsOf(group)) {
         if (!hasRecordsAfter(offsets, topic)) continue;
-        lag.reason = fmt::format("group {} had not committed all of {}", group, topic);
+        lag.reason = formatted("group {} had not committed all of {}", group, topic);
         const bool hasCommit =
             std::ranges::any_of(offsets, [&](const auto& entry) { return entry.first.topic == topic; });
         if (hasCommit || offsets.empty() || !trial.mayBeChangelog(topic)) return {lag.reason};
@@ -155,7 +154,7 @@ class ProgramInstance {
       stop(explore::StopReason::WithoutLag, "it has committed all its input");
     else if (!lag_.ownTopics.empty() && now - ownTopicsSince_ >= trial_.waitForFirstCommit(lag_.ownTopics))
       stop(explore::StopReason::WithChangelogLag,
-           fmt::format("it has committed all but its own writes to {}", fmt::join(lag_.ownTopics, ", ")));
+           formatted("it has committed all but its own writes to {}", joinedWith(lag_.ownTopics, ", ")));
     else if (lag_.ownTopics.empty() && program_.separation != explore::Separation::None && trial_.hasGivenUpCommit())
       stop(explore::StopReason::WhenIdle, "it is idle, although " + lag_.reason);
   }
@@ -212,12 +211,12 @@ Failure awaitCommand(std::string_view name, ProcessTree& tree, const CommandLimi
   }
   const ProcessTree::State state = tree.state();
   if (hasFlooded(state))
-    return {.description = fmt::format("the {} printed more than {} MiB", name, kMaxOutputMib),
+    return {.description = formatted("the {} printed more than {} MiB", name, kMaxOutputMib),
             .output = state.output,
             .isFinal = true};
   const int status = state.status.value_or(0);
-  if (WIFSIGNALED(status)) return {fmt::format("the {} died of signal {}", name, WTERMSIG(status)), state.output};
-  return {status == 0 ? "" : fmt::format("the {} exited with code {}", name, WEXITSTATUS(status)), state.output};
+  if (WIFSIGNALED(status)) return {formatted("the {} died of signal {}", name, WTERMSIG(status)), state.output};
+  return {status == 0 ? "" : formatted("the {} exited with code {}", name, WEXITSTATUS(status)), state.output};
 }
 
 Failure Program::run(explore::Trial& trial) const {

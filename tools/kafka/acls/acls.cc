@@ -1,10 +1,10 @@
 // klamm acls: Kafka's AclCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <iostream>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/lists.h"
@@ -76,11 +76,11 @@ void checkAclOptions(const Arguments& arguments) {
   // Kafka's tool ignores the following options, and so adds or removes more than they say.
   for (const std::string side : {"allow", "deny"})
     if (has(side + "-host") && !has(side + "-principal"))
-      throw UsageError(fmt::format("--{0}-host needs --{0}-principal", side));
+      throw UsageError(formatted("--{0}-host needs --{0}-principal", side));
   if (has("remove") && !has("allow-principal") && !has("deny-principal"))
     for (const std::string_view option : {"operation", "producer", "consumer"})
       if (has(option))
-        throw UsageError(fmt::format(
+        throw UsageError(formatted(
             "--remove with --{0} needs a principal, as in --allow-principal User:NAME. To remove all ACLs of the "
             "resource, omit --{0}",
             option));
@@ -88,13 +88,13 @@ void checkAclOptions(const Arguments& arguments) {
 }
 
 std::string patternText(const ResourcePattern& pattern) {
-  return fmt::format("ResourcePattern(resourceType={}, name={}, patternType={})", toString(pattern.resourceType),
-                     pattern.name, toString(pattern.patternType));
+  return formatted("ResourcePattern(resourceType={}, name={}, patternType={})", toString(pattern.resourceType),
+                   pattern.name, toString(pattern.patternType));
 }
 
 std::string entryText(const AccessControlEntry& entry) {
-  return fmt::format("(principal={}, host={}, operation={}, permissionType={})", entry.principal, entry.host,
-                     toString(entry.operation), toString(entry.permissionType));
+  return formatted("(principal={}, host={}, operation={}, permissionType={})", entry.principal, entry.host,
+                   toString(entry.operation), toString(entry.permissionType));
 }
 
 std::string entryLines(const AclEntries& entries) {
@@ -107,9 +107,9 @@ void printAcls(const std::vector<AclBinding>& acls, const std::optional<std::str
   AclsByPattern shown;
   for (const AclBinding& acl : acls)
     if (!principal || acl.entry.principal == *principal) shown[acl.pattern].insert(acl.entry);
-  if (principal) print(fmt::format("ACLs for principal `{}`\n", *principal));
+  if (principal) print(formatted("ACLs for principal `{}`\n", *principal));
   for (const auto& [pattern, entries] : shown)
-    print(fmt::format("Current ACLs for resource `{}`:\n{}\n", patternText(pattern), entryLines(entries)));
+    print(formatted("Current ACLs for resource `{}`:\n{}\n", patternText(pattern), entryLines(entries)));
 }
 
 void listAcls(Admin& admin, const Arguments& arguments) {
@@ -126,9 +126,9 @@ void listAcls(Admin& admin, const Arguments& arguments) {
 void addAcls(Admin& admin, const ResourcePattern& pattern, AclEntries entries) {
   for (const AclBinding& acl : admin.describeAcls({pattern.toFilter()}).get())
     if (entries.erase(acl.entry) != 0)
-      print(fmt::format("Acl (pattern={}, entry={}) already exists.\n", patternText(pattern), entryText(acl.entry)));
+      print(formatted("Acl (pattern={}, entry={}) already exists.\n", patternText(pattern), entryText(acl.entry)));
   if (entries.empty()) return;
-  print(fmt::format("Adding ACLs for resource `{}`: \n {}\n", patternText(pattern), entryLines(entries)));
+  print(formatted("Adding ACLs for resource `{}`: \n {}\n", patternText(pattern), entryLines(entries)));
   std::vector<AclBinding> acls;
   for (const AccessControlEntry& entry : entries) acls.push_back({pattern, entry});
   admin.createAcls(std::move(acls)).all.get();
@@ -137,7 +137,7 @@ void addAcls(Admin& admin, const ResourcePattern& pattern, AclEntries entries) {
 bool confirmRemoval(const ResourcePattern& pattern, const AclEntries& entries) {
   const std::string action =
       entries.empty() ? "delete all ACLs for" : "remove ACLs: \n " + entryLines(entries) + " from";
-  print(fmt::format("Are you sure you want to {} resource filter `{}`? (y/n)\n", action, patternText(pattern)));
+  print(formatted("Are you sure you want to {} resource filter `{}`? (y/n)\n", action, patternText(pattern)));
   std::string answer;
   if (!std::getline(std::cin, answer))
     throw ToolError("There is no answer on standard input. Use --force to remove ACLs without one.");
@@ -170,7 +170,7 @@ int runAcls(const Arguments& arguments) {
   try {
     runAclAction(admin, arguments);
   } catch (const KafkaException& error) {
-    throw ToolError(fmt::format("Error while executing ACL command: {}", printable(error.what())));
+    throw ToolError(formatted("Error while executing ACL command: {}", printable(error.what())));
   }
   return 0;
 }

@@ -1,10 +1,9 @@
 #include "kafka/acls/selection.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/lists.h"
 #include "common/terminal.h"
@@ -52,7 +51,7 @@ AclOperation parseOperation(std::string_view text, ResourceType type) {
     if (folded(toString(operation)) == folded(text)) return operation;
     names.push_back(toString(operation));
   }
-  throw UsageError(fmt::format("ResourceType {} only supports operations [{}]", toString(type), joinList(names, ", ")));
+  throw UsageError(formatted("ResourceType {} only supports operations [{}]", toString(type), joinList(names, ", ")));
 }
 
 /// Returns the operations that the options select on a type of resource.
@@ -92,7 +91,7 @@ PatternType patternTypeOf(const Arguments& arguments) {
     if (lowerCase(toString(type)) != lowerCase(text)) continue;
     if (arguments.has("add") && (type == PatternType::Any || type == PatternType::Match))
       throw UsageError(
-          fmt::format("A '--resource-pattern-type' value of '{}' is not valid when adding acls.", toString(type)));
+          formatted("A '--resource-pattern-type' value of '{}' is not valid when adding acls.", toString(type)));
     return type;
   }
   throw UsageError("Cannot parse argument '" + text + "' of option resource-pattern-type");
@@ -129,8 +128,8 @@ AclsByPattern selectedAcls(const Arguments& arguments) {
   for (const ResourcePattern& pattern : patternsOf(arguments)) {
     const AclOperations operations = selectedOperations(arguments, pattern.resourceType);
     if (operations.empty()) {
-      say(fmt::format("Warning: {} '{}' is ignored, because the role needs no access to it.",
-                      toString(pattern.resourceType), pattern.name));
+      say(formatted("Warning: {} '{}' is ignored, because the role needs no access to it.",
+                    toString(pattern.resourceType), pattern.name));
       continue;
     }
     for (const char* side : {"allow", "deny"}) addEntries(acls[pattern], arguments, side, operations);

@@ -1,10 +1,10 @@
 // klamm cluster: Kafka's ClusterTool. "cluster start" and "cluster run" are separate commands.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -50,9 +50,9 @@ void listEndpoints(Admin& admin, bool fromControllers, bool includeFenced) {
   if (rackWidth == 0) rackWidth = 10;
   const auto row = [&](std::string_view id, std::string_view hostName, std::string_view port, std::string_view rackName,
                        std::string_view state, std::string_view type) {
-    const std::string middle = fromControllers ? "" : fmt::format("{:<10} ", state);
-    print(fmt::format("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", id, hostName, hostWidth, port, rackName, rackWidth,
-                      middle, type));
+    const std::string middle = fromControllers ? "" : formatted("{:<10} ", state);
+    print(formatted("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", id, hostName, hostWidth, port, rackName, rackWidth,
+                    middle, type));
   };
   row("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE");
   for (const Node& node : nodes)
@@ -66,16 +66,16 @@ void unregister(Admin& admin, std::int32_t id, bool isController) {
       admin.unregisterController(id).get();
     else
       admin.unregisterBroker(id).get();
-    print(fmt::format("{} {} is no longer registered.\n", isController ? "Controller" : "Broker", id));
+    print(formatted("{} {} is no longer registered.\n", isController ? "Controller" : "Broker", id));
   } catch (const UnsupportedVersionException&) {
-    throw ToolError(fmt::format("The target cluster does not support the {} unregistration API.",
-                                isController ? "controller" : "broker"));
+    throw ToolError(formatted("The target cluster does not support the {} unregistration API.",
+                              isController ? "controller" : "broker"));
   }
 }
 
 int runCluster(const Arguments& arguments) {
   const std::string_view verb = arguments.verb();
-  if (verb == "start" || verb == "run") throw UsageError(fmt::format("'{}' must come before the options", verb));
+  if (verb == "start" || verb == "run") throw UsageError(formatted("'{}' must come before the options", verb));
   const bool toControllers = arguments.has("bootstrap-controller");
   const auto id = arguments.int32("id");
   if (verb.starts_with("unregister") && !id) throw UsageError("argument --id/-i is required");

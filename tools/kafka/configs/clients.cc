@@ -1,10 +1,9 @@
 #include "kafka/configs/clients.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/float_text.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "common/lists.h"
 #include "common/terminal.h"
@@ -67,12 +66,11 @@ std::string quotaLine(const ClientQuotaEntity& entity, const ClientQuotas& quota
     const auto entry = entity.entries.find(type.entityType);
     if (entry == entity.entries.end()) continue;
     const std::string name = entry->second.value_or("");
-    names.push_back(name.empty() ? fmt::format("the default {}", type.label)
-                                 : fmt::format("{} '{}'", type.label, name));
+    names.push_back(name.empty() ? formatted("the default {}", type.label) : formatted("{} '{}'", type.label, name));
   }
   std::vector<std::string> values;
   for (const auto& [key, value] : quotas) values.push_back(key + "=" + floatText(value));
-  return fmt::format("Quota configs for {} are {}\n", joinList(names, ", "), joinList(values, ", "));
+  return formatted("Quota configs for {} are {}\n", joinList(names, ", "), joinList(values, ", "));
 }
 
 void printCredentials(Admin& admin, const std::optional<std::string>& name) {
@@ -80,9 +78,9 @@ void printCredentials(Admin& admin, const std::optional<std::string>& name) {
   for (const auto& [user, credentials] : users) {
     std::vector<std::string> values;
     for (const ScramCredentialInfo& info : credentials)
-      values.push_back(fmt::format("{}=iterations={}", toString(info.mechanism), info.iterations));
+      values.push_back(formatted("{}=iterations={}", toString(info.mechanism), info.iterations));
     if (!values.empty())
-      print(fmt::format("SCRAM credential configs for user-principal '{}' are {}\n", user, joinList(values, ", ")));
+      print(formatted("SCRAM credential configs for user-principal '{}' are {}\n", user, joinList(values, ", ")));
   }
 }
 
@@ -99,10 +97,9 @@ void rejectUnknownKeys(const Entities& entities, const ClientChanges& changes, A
     allowed = "quota and SCRAM credential";
   else if (isIp)
     allowed = "connection quota";
-  throw UsageError(
-      fmt::format("Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}", allowed,
-                  type == AlterConfigOp::Type::Set ? "added" : "deleted",
-                  entities.size() == 1 ? entities.front().typeName : "clients", joinList(unknown)));
+  throw UsageError(formatted("Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}",
+                             allowed, type == AlterConfigOp::Type::Set ? "added" : "deleted",
+                             entities.size() == 1 ? entities.front().typeName : "clients", joinList(unknown)));
 }
 
 /// Parses "[iterations=N,]password=PASSWORD". -1 iterations selects the default.
@@ -117,12 +114,12 @@ UserScramCredentialUpsertion parseCredential(const std::string& user, ScramMecha
   }
   if (!iterations || !text.starts_with(kPassword))
     throw UsageError(
-        fmt::format("Invalid credential property {}: expected password=PASSWORD or iterations=N,password=PASSWORD",
-                    toString(mechanism)));
+        formatted("Invalid credential property {}: expected password=PASSWORD or iterations=N,password=PASSWORD",
+                  toString(mechanism)));
   if (*iterations == -1) iterations = minimum;
   if (*iterations < minimum)
-    throw UsageError(fmt::format("Iterations {} is less than the minimum {} required for {}", *iterations, minimum,
-                                 toString(mechanism)));
+    throw UsageError(formatted("Iterations {} is less than the minimum {} required for {}", *iterations, minimum,
+                               toString(mechanism)));
   return {user, {mechanism, *iterations}, std::string(text.substr(kPassword.size()))};
 }
 
@@ -154,7 +151,7 @@ void alterQuotas(Admin& admin, const Entities& entities, const ClientChanges& ch
   for (const AlterConfigOp& change : changes) {
     const auto value = change.value ? parseDecimal<double>(*change.value) : std::nullopt;
     if (change.value && !value)
-      throw UsageError(fmt::format("Cannot parse quota configuration value for {}: {}", change.name, *change.value));
+      throw UsageError(formatted("Cannot parse quota configuration value for {}: {}", change.name, *change.value));
     if (!change.value && !present.contains(change.name)) missing.push_back(change.name);
     alteration.ops.push_back({change.name, value});
   }

@@ -1,11 +1,11 @@
 // klamm configs: Kafka's ConfigCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/terminal.h"
@@ -109,9 +109,9 @@ bool isDynamicIn(const ConfigResource& resource, ConfigSource source) {
 std::string configLine(const ConfigEntry& entry) {
   std::vector<std::string> synonyms;
   for (const ConfigSynonym& synonym : entry.synonyms)
-    synonyms.push_back(fmt::format("{}:{}={}", toString(synonym.source), synonym.name, synonym.value.value_or("null")));
-  return fmt::format("  {}={} sensitive={} synonyms={{{}}}\n", entry.name, entry.value.value_or("null"),
-                     entry.isSensitive, joinList(synonyms, ", "));
+    synonyms.push_back(formatted("{}:{}={}", toString(synonym.source), synonym.name, synonym.value.value_or("null")));
+  return formatted("  {}={} sensitive={} synonyms={{{}}}\n", entry.name, entry.value.value_or("null"),
+                   entry.isSensitive, joinList(synonyms, ", "));
 }
 
 std::vector<ConfigResource> resourcesOf(Admin& admin, const ConfigEntity& entity) {
@@ -124,7 +124,7 @@ std::vector<ConfigResource> resourcesOf(Admin& admin, const ConfigEntity& entity
 
 void describeEntities(Admin& admin, const ConfigEntity& entity, bool showsAll) {
   if (!showsAll && entity.name && !entity.name->empty() && !entityExists(admin, *entity.type, *entity.name)) {
-    print(fmt::format("The {} '{}' doesn't exist and doesn't have dynamic config.\n", entity.noun(), *entity.name));
+    print(formatted("The {} '{}' doesn't exist and doesn't have dynamic config.\n", entity.noun(), *entity.name));
     return;
   }
   const auto resources = resourcesOf(admin, entity);
@@ -134,8 +134,8 @@ void describeEntities(Admin& admin, const ConfigEntity& entity, bool showsAll) {
     std::sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
     std::string text =
         resource.name.empty()
-            ? fmt::format("Default configs for {} in the cluster are:\n", entity.typeName)
-            : fmt::format("{} configs for {} {} are:\n", showsAll ? "All" : "Dynamic", entity.noun(), resource.name);
+            ? formatted("Default configs for {} in the cluster are:\n", entity.typeName)
+            : formatted("{} configs for {} {} are:\n", showsAll ? "All" : "Dynamic", entity.noun(), resource.name);
     for (const ConfigEntry& entry : entries)
       if (showsAll || isDynamicIn(resource, entry.source)) text += configLine(entry);
     print(text);
@@ -149,8 +149,8 @@ void alterEntity(Admin& admin, const std::vector<ConfigEntity>& entities, const 
     admin.incrementalAlterConfigs({{{*entity.type, name}, changes}}).all.get();
   else
     alterClients(admin, entities, changes);
-  print(name.empty() ? fmt::format("Completed updating default config for {} in the cluster.\n", entity.typeName)
-                     : fmt::format("Completed updating config for {} {}.\n", entity.noun(), name));
+  print(name.empty() ? formatted("Completed updating default config for {} in the cluster.\n", entity.typeName)
+                     : formatted("Completed updating config for {} {}.\n", entity.noun(), name));
 }
 
 int runConfigs(const Arguments& arguments) {

@@ -1,9 +1,8 @@
 #include "kafka/configs/entity.h"
 
-#include <fmt/format.h>
-
 #include <cstdint>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/lists.h"
@@ -38,14 +37,14 @@ const EntityType& findEntityType(std::string_view name) {
     supported.push_back(type.name);
   }
   throw UsageError(
-      fmt::format("Invalid entity type {}, the entity type must be one of {}", name, joinList(supported, ", ")));
+      formatted("Invalid entity type {}, the entity type must be one of {}", name, joinList(supported, ", ")));
 }
 
 /// An unset variable in a script must not change the defaults of all brokers or users.
 std::string checkedName(const EntityType& type, std::string name) {
   if (name.empty() && !type.defaultsOption.empty())
-    throw UsageError(fmt::format("The {} {} is empty. Use --{} to select the defaults of all {}", type.option,
-                                 type.type ? "id" : "name", type.defaultsOption, type.name));
+    throw UsageError(formatted("The {} {} is empty. Use --{} to select the defaults of all {}", type.option,
+                               type.type ? "id" : "name", type.defaultsOption, type.name));
   return name;
 }
 
@@ -93,17 +92,17 @@ void checkEntity(const Arguments& arguments, const ConfigEntity& entity) {
   const bool hasDefaults = !findEntityType(entity.typeName).defaultsOption.empty();
   const bool isLogger = entity.type == ConfigResourceType::BrokerLogger;
   if (!isAlter && !hasDefaults && arguments.has("entity-default"))
-    throw UsageError(fmt::format("--entity-default must not be specified with --describe of {}", entity.typeName));
+    throw UsageError(formatted("--entity-default must not be specified with --describe of {}", entity.typeName));
   if (isAlter && hasDefaults && !entity.name)
     throw UsageError(
-        fmt::format("An entity-name or default entity must be specified with --alter of {}", entity.typeName));
+        formatted("An entity-name or default entity must be specified with --alter of {}", entity.typeName));
   if (!hasDefaults && name.empty() && (entity.name || isAlter || isLogger))
-    throw UsageError(fmt::format("An entity name must be specified with --{} of {}", isAlter ? "alter" : "describe",
-                                 entity.typeName));
+    throw UsageError(
+        formatted("An entity name must be specified with --{} of {}", isAlter ? "alter" : "describe", entity.typeName));
   if (name.empty()) return;
   if ((entity.type == ConfigResourceType::Broker || isLogger) && !parseDecimal<std::int32_t>(name))
     throw UsageError(
-        fmt::format("The entity name for {} must be a valid integer broker id, but it is: {}", entity.typeName, name));
+        formatted("The entity name for {} must be a valid integer broker id, but it is: {}", entity.typeName, name));
   if (entity.typeName == "ips" && !isResolvable(name))
     throw UsageError("The entity name for ips must be a valid IP or resolvable host, but it is: " + name);
 }

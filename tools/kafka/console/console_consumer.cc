@@ -1,6 +1,5 @@
 // klamm console-consumer: prints the records of topics to standard output.
 
-#include <fmt/format.h>
 #include <klamm/consumer.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include <set>
 #include <thread>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
@@ -58,7 +58,7 @@ StartPosition startOf(const Arguments& arguments) {
   if (lowerCase(*text) == "latest") return {StartPosition::At::Latest};
   const StartPosition start{StartPosition::At::Offset, parseDecimal<std::int64_t>(*text).value_or(-1)};
   if (start.offset < 0) {
-    throw UsageError(fmt::format(
+    throw UsageError(formatted(
         "The provided offset value '{}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.",
         *text));
   }
@@ -84,7 +84,7 @@ PropertyMap consoleConsumerProperties(const Arguments& arguments) {
   } else {
     // Use a throwaway group, which needs no commits.
     const auto number = std::chrono::steady_clock::now().time_since_epoch().count() / 1000 + ::getpid() * 7919L;
-    properties["group.id"] = fmt::format("console-consumer-{}", number % 100000);
+    properties["group.id"] = formatted("console-consumer-{}", number % 100000);
     properties.try_emplace("enable.auto.commit", "false");
   }
   return properties;
@@ -112,13 +112,13 @@ std::vector<PartitionInfo> awaitPartitions(ByteConsumer& consumer, const std::st
   }
   const auto partitions = awaitPartitions(consumer, *topic);
   if (partitions.empty()) {
-    reportError(fmt::format("topic '{}' does not exist", *topic));
+    reportError(formatted("topic '{}' does not exist", *topic));
     return false;
   }
   const auto wanted = arguments.int32("partition");
   const auto isWanted = [&](const PartitionInfo& info) { return info.partition == wanted; };
   if (wanted && std::none_of(partitions.begin(), partitions.end(), isWanted)) {
-    say(fmt::format("Topic '{}' has no partition {} (it has {}); waiting for it.", *topic, *wanted, partitions.size()));
+    say(formatted("Topic '{}' has no partition {} (it has {}); waiting for it.", *topic, *wanted, partitions.size()));
   }
   return true;
 }

@@ -1,11 +1,10 @@
 #include "kafka/console/console_loop.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "kafka/console/schema_properties.h"
 
 namespace klamm::tools {
@@ -38,7 +37,7 @@ std::optional<std::string> consoleGroupOf(const Arguments& arguments, const Prop
   const auto set = properties.find("group.id");
   if (set == properties.end() || set->second.empty()) return group;
   if (group && *group != set->second) {
-    throw UsageError(fmt::format(
+    throw UsageError(formatted(
         "The group ids provided in different places (directly using '--group', via '--command-property', or via "
         "'--command-config') do not match. Detected group ids: '{}', '{}'",
         *group, set->second));
@@ -73,7 +72,7 @@ int ConsoleLoop::run(Source source) {
   out_.flush();
   if (!source_.close(stop)) code = 1;
   if (reportsShutdown_) print("shutdown_complete\n");
-  say(fmt::format("Processed a total of {} messages", count_));
+  say(formatted("Processed a total of {} messages", count_));
   return stop.stopped() != 0 ? stop.exitCode() : code;
 }
 
@@ -128,7 +127,7 @@ void ConsoleLoop::printRecords(const Records& records, Progress& progress) {
       if (source_.errorAction.empty())
         failure = std::current_exception();
       else
-        say(fmt::format("Error processing message, {} this message: {}", source_.errorAction, error.what()));
+        say(formatted("Error processing message, {} this message: {}", source_.errorAction, error.what()));
     }
     ++count_;
     if (left_ > 0) --left_;

@@ -1,12 +1,12 @@
 // klamm console-producer: sends each line of standard input to a topic as a record.
 
-#include <fmt/format.h>
 #include <klamm/producer.h>
 
 #include <atomic>
 #include <mutex>
 #include <thread>
 
+#include "base/format.h"
 #include "base/read_text.h"
 #include "common/client_config.h"
 #include "common/line_reader.h"
@@ -102,7 +102,7 @@ class DeliveryTracker {
     if (error.code() == ErrorCode::Closed || error.message() == lastMessage_) return;
     lastMessage_ = error.message();
     ++shown_;
-    if (shown_ <= kMaxErrorsShown) reportError(fmt::format("cannot send to topic {}: {}", topic, lastMessage_));
+    if (shown_ <= kMaxErrorsShown) reportError(formatted("cannot send to topic {}: {}", topic, lastMessage_));
   }
   /// True if nothing was delivered and send() has timed out. Each further line would wait for max.block.ms.
   [[nodiscard]] bool shouldGiveUp() const noexcept { return blocked_.load() && !delivered_.load(); }
@@ -128,7 +128,7 @@ void encodeLine(schemas::Encoder& encoder, LineProducer::Record& record, std::ui
   try {
     encoder.encode(record);
   } catch (const std::invalid_argument& error) {
-    throw LineError(fmt::format("line {}: {}", number, error.what()));
+    throw LineError(formatted("line {}: {}", number, error.what()));
   }
 }
 
@@ -180,7 +180,7 @@ int produce(LineProducer& producer, LineParser& parser, schemas::Encoder* encode
   }
   producer.close();
   if (const std::uint64_t failures = deliveries.failures(); failures > 0) {
-    reportError(fmt::format("{} record{} could not be sent", failures, failures == 1 ? "" : "s"));
+    reportError(formatted("{} record{} could not be sent", failures, failures == 1 ? "" : "s"));
     code = 1;
   }
   return stop.stopped() != 0 ? stop.exitCode() : code;

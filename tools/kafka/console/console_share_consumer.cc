@@ -1,8 +1,8 @@
 // klamm console-share-consumer: prints the records of a topic as a member of a share group.
 
-#include <fmt/format.h>
 #include <klamm/share_consumer.h>
 
+#include "base/format.h"
 #include "common/styled_text.h"
 #include "kafka/console/console_loop.h"
 
@@ -40,8 +40,8 @@ Config consoleShareConfig(const Arguments& arguments) {
 void warnIfUnacknowledged(const AcknowledgedOffsets& offsets, const Error& error) {
   if (!error) return;
   for (const auto& [partition, list] : offsets)
-    say(fmt::format("Warning: {} records of {} may be delivered again: {}", list.size(), partition.toString(),
-                    printable(error.message())));
+    say(formatted("Warning: {} records of {} may be delivered again: {}", list.size(), partition.toString(),
+                  printable(error.message())));
 }
 
 AcknowledgeType acknowledgeTypeOption(const Arguments& arguments) {

@@ -1,7 +1,6 @@
 #include "kafka/console/formatters.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "kafka/console/schema_properties.h"
 #include "kafka/stored_records/coordinator_json.h"
 
@@ -30,11 +29,11 @@ std::string_view textOr(std::optional<BytesView> bytes, std::string_view absent)
 std::string logLine(const Record& record) {
   std::string line;
   if (record.timestampType != TimestampType::NoTimestampType) {
-    line = fmt::format("{}:{}, ", record.timestampType == TimestampType::CreateTime ? "CreateTime" : "LogAppendTime",
-                       record.timestamp);
+    line = formatted("{}:{}, ", record.timestampType == TimestampType::CreateTime ? "CreateTime" : "LogAppendTime",
+                     record.timestamp);
   }
-  return line + fmt::format("key:{}{}value:{}", textOr(record.key, "null"), record.key ? ", " : " ",
-                            textOr(record.value, "null"));
+  return line + formatted("key:{}{}value:{}", textOr(record.key, "null"), record.key ? ", " : " ",
+                          textOr(record.value, "null"));
 }
 
 }  // namespace
@@ -52,7 +51,7 @@ Formatter formatterOf(std::string_view className, const PropertyMap& properties,
   const bool requiresSchema = schemaTypeOfClass(name, "Formatter").has_value();
   if (!logs && !requiresSchema && name != "DefaultMessageFormatter")
     throw UsageError(
-        fmt::format("--formatter: {} is not a built-in formatter, and Java classes cannot be loaded", className));
+        formatted("--formatter: {} is not a built-in formatter, and Java classes cannot be loaded", className));
   return [formatter = RecordFormatter(properties, decoder, requiresSchema), logs](const Record& record, Output& out) {
     formatter.print(record, out);
     if (logs) say(logLine(record));

@@ -1,10 +1,9 @@
 #include "kafka/console/record_formatter.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
 #include "base/float_text.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "common/console_properties.h"
@@ -34,7 +33,7 @@ FieldFormat fieldFormatOf(ConsoleProperties& properties, std::string_view key) {
   for (const DeserializerRow& row : kDeserializers)
     if (row.javaClass == className.substr(className.rfind('.') + 1)) return row.format;
   throw UsageError(
-      fmt::format("{}: {} is not a built-in deserializer, and Java classes cannot be loaded", key, className));
+      formatted("{}: {} is not a built-in deserializer, and Java classes cannot be loaded", key, className));
 }
 
 [[noreturn]] void throwUnprintable(std::string reason) {
@@ -51,12 +50,12 @@ template <class T>
 std::string numberText(BytesView bytes) {
   const auto value = detail::builtInValue<T>(bytes);
   if (bytes.size() != sizeof(T))
-    throwUnprintable(fmt::format("a field has {} bytes instead of {}", bytes.size(), sizeof(T)));
+    throwUnprintable(formatted("a field has {} bytes instead of {}", bytes.size(), sizeof(T)));
   if (!value) throwUnprintable("a boolean field is neither 0 nor 1");
   if constexpr (std::floating_point<T>)
     return floatText(*value);
   else
-    return fmt::format("{}", *value);
+    return formatted("{}", *value);
 }
 
 }  // namespace
@@ -95,14 +94,14 @@ std::string RecordFormatter::decode(const Record& record, SerializationRole role
     // If we cannot parse the schema, the record may be good, and must not be skipped.
     throwError(
         {field.schema && !field.schema->parsed ? ErrorCode::RegistryAccessFailed : ErrorCode::SerializationFailed,
-         fmt::format("cannot decode the {0} of {1}-{2} at offset {3}: {4}; if {0}s have no schema, set the formatter "
-                     "property {0}.deserializer, for example to LongDeserializer",
-                     role == SerializationRole::Key ? "key" : "value", record.topic, record.partition, record.offset,
-                     field.problem.empty() ? "it has no schema id" : field.problem)});
+         formatted("cannot decode the {0} of {1}-{2} at offset {3}: {4}; if {0}s have no schema, set the formatter "
+                   "property {0}.deserializer, for example to LongDeserializer",
+                   role == SerializationRole::Key ? "key" : "value", record.topic, record.partition, record.offset,
+                   field.problem.empty() ? "it has no schema id" : field.problem)});
   }
   if (!field.warning.empty() && !std::exchange(hasWarned_, true))
-    say(fmt::format("Warning: the record of {}-{} at offset {} is ambiguous: {}", record.topic, record.partition,
-                    record.offset, field.warning));
+    say(formatted("Warning: the record of {}-{} at offset {} is ambiguous: {}", record.topic, record.partition,
+                  record.offset, field.warning));
   std::string text;
   if (field.json)
     text = *std::move(field.json);
@@ -143,20 +142,20 @@ void RecordFormatter::printFields(const Record& record, Output& out) const {
     if (record.timestampType == TimestampType::NoTimestampType)
       out.write("NO_TIMESTAMP");
     else
-      out.write(fmt::format("{}:{}", record.timestampType == TimestampType::CreateTime ? "CreateTime" : "LogAppendTime",
-                            record.timestamp));
+      out.write(formatted("{}:{}", record.timestampType == TimestampType::CreateTime ? "CreateTime" : "LogAppendTime",
+                          record.timestamp));
   }
   if (partition_) {
     beginField();
-    out.write(fmt::format("Partition:{}", record.partition));
+    out.write(formatted("Partition:{}", record.partition));
   }
   if (offset_) {
     beginField();
-    out.write(fmt::format("Offset:{}", record.offset));
+    out.write(formatted("Offset:{}", record.offset));
   }
   if (delivery_) {
     beginField();
-    out.write(record.deliveryCount ? fmt::format("Delivery:{}", *record.deliveryCount) : "Delivery:NOT_PRESENT");
+    out.write(record.deliveryCount ? formatted("Delivery:{}", *record.deliveryCount) : "Delivery:NOT_PRESENT");
   }
   // Kafka's console consumers do not pass the epoch to their formatter.
   if (epoch_) {

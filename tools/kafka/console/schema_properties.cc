@@ -1,7 +1,6 @@
 #include "kafka/console/schema_properties.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/text.h"
 #include "common/console_properties.h"
 #include "common/tools.h"
@@ -46,7 +45,7 @@ std::optional<schemas::SchemaChoice> takeChoice(PropertyMap& properties, const s
   const auto file = takeProperty(properties, role + ".schema.file");
   const auto id = takeProperty(properties, role + ".schema.id");
   const int count = text.has_value() + file.has_value() + id.has_value();
-  if (count > 1) throw UsageError(fmt::format("Set only one of {0}.schema, {0}.schema.file and {0}.schema.id", role));
+  if (count > 1) throw UsageError(formatted("Set only one of {0}.schema, {0}.schema.file and {0}.schema.id", role));
   if (count == 0 && !usesLatest) return std::nullopt;
   schemas::SchemaChoice choice{.id = parseDecimal<std::int32_t>(id.value_or("")),
                                .message = takeProperty(properties, role + ".schema.full.name").value_or(""),
@@ -65,7 +64,7 @@ std::optional<SchemaType> schemaTypeOfClass(std::string_view className, std::str
   constexpr std::pair<std::string_view, SchemaType> kClasses[] = {
       {"Avro", SchemaType::Avro}, {"Protobuf", SchemaType::Protobuf}, {"JsonSchema", SchemaType::Json}};
   for (const auto& [name, type] : kClasses)
-    if (className.substr(className.rfind('.') + 1) == fmt::format("{}Message{}", name, kind)) return type;
+    if (className.substr(className.rfind('.') + 1) == formatted("{}Message{}", name, kind)) return type;
   return std::nullopt;
 }
 

@@ -1,10 +1,10 @@
 #include "kafka/dump_log/decoders.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/utf8.h"
+#include "json/json_text.h"
 #include "kafka/stored_records/coordinator_json.h"
 #include "kafka/stored_records/message.h"
 #include "protocol/records/consumer_protocol_assignment.h"
@@ -76,7 +76,7 @@ void expandMembers(std::string& json, const Buffer& body, std::int16_t version) 
 }
 
 RecordContents unreadable(const record::RecordView& record, std::string_view reason) {
-  return {fmt::format("Error at offset {}, skipping. {}", record.offset, reason), {}};
+  return {formatted("Error at offset {}, skipping. {}", record.offset, reason), {}};
 }
 
 RecordContents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
@@ -87,12 +87,14 @@ RecordContents coordinatorRecord(Decoder decoder, const record::RecordView& reco
   if (!type) return unreadable(record, type.error().context());
   const MessageInfo* keyInfo = findRecord(decodedLog(decoder), MessageKind::CoordinatorKey, *type);
   if (keyInfo == nullptr)
-    return {fmt::format("Unknown record type {} at offset {}, skipping.", *type, record.offset), {}};
+    return {formatted("Unknown record type {} at offset {}, skipping.", *type, record.offset), {}};
   StoredMessage keyMessage(*keyInfo);
   if (auto status = keyMessage.read(key.slice(2), /*version=*/0); !status)
     return unreadable(record, status.error().context());
   RecordContents contents;
-  contents.key = fmt::format(R"({{"type":"{}","data":{}}})", *type, keyMessage.json(/*version=*/0));
+  contents.key =
+      JsonText::object({{"type", std::to_string(*type)}, {"data", JsonText::verbatim(keyMessage.json(/*version=*/0))}})
+          .text();
   if (!record.value) {
     contents.payload = "<DELETE>";
     return contents;
@@ -107,31 +109,34 @@ RecordContents coordinatorRecord(Decoder decoder, const record::RecordView& reco
   std::string json = valueMessage.json(*version);
   if (valueInfo == &protocol::GroupMetadataValue::kInfo) expandMembers(json, value.slice(2), *version);
   if (decoder == Decoder::TransactionLog) nameTransactionState(json);
-  contents.payload = fmt::format(R"({{"version":"{}","data":{}}})", *version, json);
+  contents.payload =
+      JsonText::object({{"version", std::to_string(*version)}, {"data", JsonText::verbatim(std::move(json))}}).text();
   return contents;
 }
 
 RecordContents metadataRecord(const record::RecordView& record) {
   if (record.value && !record.value->empty() && record.value->front() != std::byte{protocol::kMetadataFrameVersion}) {
     return {{},
-            fmt::format("Error at {}, skipping. Could not deserialize metadata record due to unknown frame version "
-                        "{}(only frame version {} is "
-                        "supported)",
-                        record.offset, static_cast<int>(record.value->front()), protocol::kMetadataFrameVersion)};
+            formatted("Error at {}, skipping. Could not deserialize metadata record due to unknown frame version "
+                      "{}(only frame version {} is "
+                      "supported)",
+                      record.offset, static_cast<int>(record.value->front()), protocol::kMetadataFrameVersion)};
   }
   const auto frame =
       record.value ? protocol::parseMetadataFrame(Buffer::unowned(*record.value))
                    : Result<protocol::MetadataFrame>(fail(ErrorCode::MalformedResponse, "the record has no value"));
-  if (!frame) return {{}, fmt::format("Error at {}, skipping. {}", record.offset, frame.error().context())};
+  if (!frame) return {{}, formatted("Error at {}, skipping. {}", record.offset, frame.error().context())};
   const MessageInfo* info = findMetadata(frame->type);
   if (info == nullptr)
-    return {{}, fmt::format("Error at {}, skipping. Unknown metadata id {}", record.offset, frame->type)};
+    return {{}, formatted("Error at {}, skipping. Unknown metadata id {}", record.offset, frame->type)};
   StoredMessage message(*info);
   if (auto status = message.read(frame->body, frame->version); !status)
-    return {{}, fmt::format("Error at {}, skipping. {}", record.offset, status.error().context())};
+    return {{}, formatted("Error at {}, skipping. {}", record.offset, status.error().context())};
   return {{},
-          fmt::format(R"({{"type":"{}","version":{},"data":{}}})", constantCase(info->name), frame->version,
-                      message.json(frame->version))};
+          JsonText::object({{"type", constantCase(info->name)},
+                            {"version", frame->version},
+                            {"data", JsonText::verbatim(message.json(frame->version))}})
+              .text()};
 }
 
 /// The message in a control record starts with its version.
@@ -163,8 +168,8 @@ std::string describeControlRecord(const record::RecordView& record) {
     case ControlRecordType::Abort:
     case ControlRecordType::Commit: {
       const auto marker = record.value ? record::EndTransactionMarker::parse(*record.value) : std::nullopt;
-      return fmt::format(" endTxnMarker: {} coordinatorEpoch: {}", record::controlRecordName(key->type),
-                         marker ? marker->coordinatorEpoch : -1);
+      return formatted(" endTxnMarker: {} coordinatorEpoch: {}", record::controlRecordName(key->type),
+                       marker ? marker->coordinatorEpoch : -1);
     }
     case ControlRecordType::LeaderChange:
       return " LeaderChange: " + controlJson<protocol::LeaderChangeMessage>(record);
@@ -177,7 +182,7 @@ std::string describeControlRecord(const record::RecordView& record) {
     case ControlRecordType::KRaftVoters:
       return " KRaftVoters " + controlJson<protocol::VotersRecord>(record);
   }
-  return fmt::format(" controlType: {}({})", record::controlRecordName(key->type), static_cast<int>(key->type));
+  return formatted(" controlType: {}({})", record::controlRecordName(key->type), static_cast<int>(key->type));
 }
 
 std::string javaText(BytesView bytes) { return readUtf8(asText(bytes)); }

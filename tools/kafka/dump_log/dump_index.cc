@@ -6,10 +6,9 @@
 //
 // A live index is preallocated: the space after the last entry is filled with zeros.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "kafka/dump_log/dumpers.h"
 #include "kafka/dump_log/log_file.h"
 #include "protocol/codec.h"
@@ -74,8 +73,8 @@ struct IndexFile {
 Status checkSize(const std::filesystem::path& path, std::size_t size, std::size_t entry) {
   if (size % entry == 0) return {};
   return fail(ErrorCode::CorruptMessage,
-              fmt::format("Index file {} is corrupt, found {} bytes which is neither positive nor a multiple of {}.",
-                          path.string(), size, entry));
+              formatted("Index file {} is corrupt, found {} bytes which is neither positive nor a multiple of {}.",
+                        path.string(), size, entry));
 }
 
 Status passed(const std::filesystem::path& path, Output& out) {
@@ -86,10 +85,10 @@ Status passed(const std::filesystem::path& path, Output& out) {
 Status checkOffsetIndex(const std::filesystem::path& path, const IndexFile& index, Output& out) {
   const std::int64_t last = index.offsetEntry(index.bytes.size() / kOffsetEntry - 1).offset;
   if (last < index.baseOffset) {
-    return fail(ErrorCode::CorruptMessage, fmt::format("Corrupt index found, index file ({}) has non-zero size but the "
-                                                       "last offset is {} which is less than the base "
-                                                       "offset {}.",
-                                                       path.string(), last, index.baseOffset));
+    return fail(ErrorCode::CorruptMessage, formatted("Corrupt index found, index file ({}) has non-zero size but the "
+                                                     "last offset is {} which is less than the base "
+                                                     "offset {}.",
+                                                     path.string(), last, index.baseOffset));
   }
   KLAMM_TRY(checkSize(path, index.bytes.size(), kOffsetEntry));
   return passed(path, out);
@@ -101,9 +100,9 @@ Status checkTimeIndex(const std::filesystem::path& path, const IndexFile& index,
   const auto corrupt = [&path](std::string_view quantity, std::int64_t found, std::string_view bound,
                                std::int64_t limit) {
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("Corrupt time index found, time index file ({}) has non-zero size but the last {} is {} "
-                            "which is less than the {} {}",
-                            path.string(), quantity, found, bound, limit));
+                formatted("Corrupt time index found, time index file ({}) has non-zero size but the last {} is {} "
+                          "which is less than the {} {}",
+                          path.string(), quantity, found, bound, limit));
   };
   if (last.timestamp < first.timestamp) return corrupt("timestamp", last.timestamp, "first timestamp", first.timestamp);
   if (last.offset < index.baseOffset) return corrupt("offset", last.offset, "first offset", index.baseOffset);
@@ -138,7 +137,7 @@ std::int32_t earlierSequence(std::int32_t last, std::int32_t by) {
 }
 
 std::string optionalLong(std::int64_t value) {
-  return value < 0 ? "OptionalLong.empty" : fmt::format("OptionalLong[{}]", value);
+  return value < 0 ? "OptionalLong.empty" : formatted("OptionalLong[{}]", value);
 }
 
 }  // namespace
@@ -162,7 +161,7 @@ Status dumpOffsetIndex(const std::filesystem::path& path, const DumpOptions& dum
     const std::int64_t found = batch ? batch->header().lastOffset() : -1;
     if (found != entry.offset)
       findings.indexMismatches[std::filesystem::absolute(path).string()].emplace_back(entry.offset, found);
-    if (!dumpOptions.verifyOnly) out.write(fmt::format("offset: {} position: {}\n", entry.offset, entry.position));
+    if (!dumpOptions.verifyOnly) out.write(formatted("offset: {} position: {}\n", entry.offset, entry.position));
   }
   return {};
 }
@@ -184,7 +183,7 @@ Status dumpTimeIndex(const std::filesystem::path& path, const DumpOptions& dumpO
     const TimeEntry entry = index.timeEntry(i);
     if (entry.offset == index.baseOffset && i > 0) break;
     KLAMM_TRY(verifyTimeEntry(name, log, offsets, entry, previous, findings));
-    if (!dumpOptions.verifyOnly) out.write(fmt::format("timestamp: {} offset: {}\n", entry.timestamp, entry.offset));
+    if (!dumpOptions.verifyOnly) out.write(formatted("timestamp: {} offset: {}\n", entry.timestamp, entry.offset));
     previous = entry.timestamp;
   }
   return {};
@@ -195,10 +194,10 @@ Status dumpTransactionIndex(const std::filesystem::path& path, Output& out) {
   KLAMM_TRY(checkSize(path, index.bytes.size(), kTransactionEntry));
   for (std::size_t at = 0; at < index.bytes.size(); at += kTransactionEntry) {
     const std::byte* entry = index.bytes.data() + at;
-    out.write(fmt::format("version: {} producerId: {} firstOffset: {} lastOffset: {} lastStableOffset: {}\n",
-                          loadBigEndian<std::int16_t>(entry), loadBigEndian<std::int64_t>(entry + 2),
-                          loadBigEndian<std::int64_t>(entry + 10), loadBigEndian<std::int64_t>(entry + 18),
-                          loadBigEndian<std::int64_t>(entry + 26)));
+    out.write(formatted("version: {} producerId: {} firstOffset: {} lastOffset: {} lastStableOffset: {}\n",
+                        loadBigEndian<std::int16_t>(entry), loadBigEndian<std::int64_t>(entry + 2),
+                        loadBigEndian<std::int64_t>(entry + 10), loadBigEndian<std::int64_t>(entry + 18),
+                        loadBigEndian<std::int64_t>(entry + 26)));
   }
   return {};
 }
@@ -209,13 +208,13 @@ Status dumpProducerSnapshot(const std::filesystem::path& path, Output& out) {
   KLAMM_TRY_ASSIGN(const auto snapshot, protocol::decodeVersioned<protocol::ProducerSnapshot>(bytes));
   for (const auto& entry : snapshot.producerEntries) {
     out.write(
-        fmt::format("producerId: {} producerEpoch: {} coordinatorEpoch: {} currentTxnFirstOffset: {} lastTimestamp: {}",
-                    entry.producerId, entry.epoch, entry.coordinatorEpoch, optionalLong(entry.currentTxnFirstOffset),
-                    entry.timestamp));
+        formatted("producerId: {} producerEpoch: {} coordinatorEpoch: {} currentTxnFirstOffset: {} lastTimestamp: {}",
+                  entry.producerId, entry.epoch, entry.coordinatorEpoch, optionalLong(entry.currentTxnFirstOffset),
+                  entry.timestamp));
     if (entry.lastOffset >= 0) {
-      out.write(fmt::format(" firstSequence: {} lastSequence: {} lastOffset: {} offsetDelta: {} timestamp: {}",
-                            earlierSequence(entry.lastSequence, entry.offsetDelta), entry.lastSequence,
-                            entry.lastOffset, entry.offsetDelta, entry.timestamp));
+      out.write(formatted(" firstSequence: {} lastSequence: {} lastOffset: {} offsetDelta: {} timestamp: {}",
+                          earlierSequence(entry.lastSequence, entry.offsetDelta), entry.lastSequence, entry.lastOffset,
+                          entry.offsetDelta, entry.timestamp));
     }
     out.write("\n");
   }

@@ -1,7 +1,6 @@
 // klamm dump-log: Kafka's DumpLogSegments.
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/text.h"
 #include "common/arguments.h"
 #include "common/terminal.h"
@@ -35,7 +34,7 @@ dump::DumpOptions dumpOptionsOf(const Arguments& arguments) {
     throw UsageError("tiered storage is not supported: --remote-log-metadata-decoder");
   for (const char* option : {"key-decoder-class", "value-decoder-class"})
     if (arguments.has(option) && !arguments.textOr(option, "").ends_with("StringDecoder"))
-      throw UsageError(fmt::format("--{}: Java classes cannot be loaded; keys and values are printed as text", option));
+      throw UsageError(formatted("--{}: Java classes cannot be loaded; keys and values are printed as text", option));
   if (arguments.has("offsets-decoder")) dumpOptions.decoder = dump::Decoder::Offsets;
   if (arguments.has("transaction-log-decoder")) dumpOptions.decoder = dump::Decoder::TransactionLog;
   if (arguments.has("cluster-metadata-decoder")) dumpOptions.decoder = dump::Decoder::ClusterMetadata;
@@ -111,8 +110,9 @@ std::vector<std::string> Findings::lines() const {
   const auto addSection = [&lines](const std::map<std::string, Pairs>& byFile, std::string_view title,
                                    std::string_view form) {
     for (const auto& [file, pairs] : byFile) {
-      lines.push_back(fmt::format(fmt::runtime(title), file));
-      for (const auto& [first, second] : pairs) lines.push_back(fmt::format(fmt::runtime(form), first, second));
+      lines.push_back(formatArguments(title, std::make_format_args(file)));
+      for (const auto& [first, second] : pairs)
+        lines.push_back(formatArguments(form, std::make_format_args(first, second)));
     }
   };
   addSection(indexMismatches, "Mismatches in :{}", "  Index offset: {}, log offset: {}");

@@ -1,7 +1,7 @@
-#include <fmt/format.h>
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "kafka/dump_log/dumpers.h"
 #include "kafka/dump_log/log_file.h"
 
@@ -21,8 +21,8 @@ void printBatch(const RecordBatchView& batch, std::uint64_t position, Output& ou
   const BatchHeader& header = batch.header();
   const auto codec = compress::compressionFromId(header.compressionId());
   const std::string horizon =
-      header.hasDeleteHorizon() ? fmt::format("OptionalLong[{}]", header.baseTimestamp) : "OptionalLong.empty";
-  out.write(fmt::format(
+      header.hasDeleteHorizon() ? formatted("OptionalLong[{}]", header.baseTimestamp) : "OptionalLong.empty";
+  out.write(formatted(
       "baseOffset: {} lastOffset: {} count: {} baseSequence: {} lastSequence: {} producerId: {} producerEpoch: {} "
       "partitionLeaderEpoch: {} isTransactional: {} isControl: {} deleteHorizonMs: {} position: {} {}: {} size: {} "
       "magic: {} "
@@ -46,9 +46,8 @@ void printRecord(const RecordBatchView& batch, const RecordView& record, const D
             ? record::kNoSequence
             : record::incrementSequence(header.baseSequence,
                                         static_cast<std::int32_t>(record.offset - header.baseOffset));
-    fmt::format_to(std::back_inserter(line), "| offset: {} {}: {} keySize: {} valueSize: {} sequence: {} headerKeys: [",
-                   record.offset, timestampName(header), record.timestamp, fieldSize(record.key),
-                   fieldSize(record.value), sequence);
+    appendFormatted(line, "| offset: {} {}: {} keySize: {} valueSize: {} sequence: {} headerKeys: [", record.offset,
+                    timestampName(header), record.timestamp, fieldSize(record.key), fieldSize(record.value), sequence);
     bool first = true;
     for (const auto& recordHeader : record.headers) {
       if (!std::exchange(first, false)) line += ',';
@@ -88,8 +87,7 @@ std::string describeCheckpoint(const std::filesystem::path& path) {
   const std::size_t dash = name.find('-');
   if (dash == std::string::npos) return {};
   const auto number = [](const std::string& digits) { return std::strtoll(digits.c_str(), nullptr, 10); };
-  return fmt::format("Snapshot end offset: {}, epoch: {}\n", number(name.substr(0, dash)),
-                     number(name.substr(dash + 1)));
+  return formatted("Snapshot end offset: {}, epoch: {}\n", number(name.substr(0, dash)), number(name.substr(dash + 1)));
 }
 
 }  // namespace
@@ -101,7 +99,7 @@ Status dumpLog(const std::filesystem::path& path, const DumpOptions& dumpOptions
     const auto offset = offsetOfName(path);
     if (!offset)
       return fail(ErrorCode::IllegalArgument, "the name of " + path.string() + " does not begin with an offset");
-    out.write(fmt::format("Log starting offset: {}\n", *offset));
+    out.write(formatted("Log starting offset: {}\n", *offset));
   }
   KLAMM_TRY_ASSIGN(const InputFile file, InputFile::open(path));
   const std::uint64_t end = std::min<std::uint64_t>(file.size(), static_cast<std::uint64_t>(dumpOptions.maxBytes));
@@ -118,7 +116,7 @@ Status dumpLog(const std::filesystem::path& path, const DumpOptions& dumpOptions
   if (!gaps.empty()) findings.nonConsecutive[std::filesystem::absolute(path).string()] = std::move(gaps);
   const std::uint64_t surplus = end - reader.position();
   if (surplus > 0 && dumpOptions.maxBytes == std::numeric_limits<std::int32_t>::max() && !out.failed())
-    out.write(fmt::format("Found {} invalid bytes at the end of {}\n", surplus, path.filename().string()));
+    out.write(formatted("Found {} invalid bytes at the end of {}\n", surplus, path.filename().string()));
   return {};
 }
 

@@ -1,7 +1,6 @@
 #include "kafka/dump_log/log_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,6 +9,8 @@
 #include <charconv>
 #include <cstring>
 
+#include "base/format.h"
+
 namespace klamm::tools::dump {
 
 Result<InputFile> InputFile::open(const std::filesystem::path& path) {
@@ -17,7 +18,7 @@ Result<InputFile> InputFile::open(const std::filesystem::path& path) {
   file.path_ = path;
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0)
-    return fail(ErrorCode::IoFailed, fmt::format("cannot open {}: {}", path.string(), std::strerror(errno)));
+    return fail(ErrorCode::IoFailed, formatted("cannot open {}: {}", path.string(), std::strerror(errno)));
   file.handle_ = std::make_shared<const FileHandle>(descriptor);
   struct stat status = {};
   if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode))
@@ -35,7 +36,7 @@ Result<Buffer> InputFile::read(std::uint64_t position, std::size_t length) const
         ::pread(handle_->descriptor(), memory.get() + filled, length - filled, static_cast<off_t>(position + filled));
     if (got < 0 && errno == EINTR) continue;
     if (got < 0)
-      return fail(ErrorCode::IoFailed, fmt::format("cannot read {}: {}", path_.string(), std::strerror(errno)));
+      return fail(ErrorCode::IoFailed, formatted("cannot read {}: {}", path_.string(), std::strerror(errno)));
     if (got == 0) break;
     filled += static_cast<std::size_t>(got);
   }
@@ -53,8 +54,8 @@ Result<std::optional<record::RecordBatchView>> SegmentReader::next() {
   const auto length = loadBigEndian<std::int32_t>(front.data() + 8);
   if (length < smallest) {
     return fail(ErrorCode::CorruptMessage,
-                fmt::format("Found record size {} smaller than minimum record overhead ({}) in file {}.", length,
-                            smallest, file_.path().string()));
+                formatted("Found record size {} smaller than minimum record overhead ({}) in file {}.", length,
+                          smallest, file_.path().string()));
   }
   const std::uint64_t size = BatchHeader::kLogOverhead + static_cast<std::uint64_t>(length);
   if (position_ + size > end_) return std::nullopt;

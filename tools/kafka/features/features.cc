@@ -1,8 +1,8 @@
 // klamm features: Kafka's FeatureCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -75,16 +75,16 @@ void update(Admin& admin, std::string_view verb, const Updates& updates, bool dr
   const auto result = admin.updateFeatures(updates, {.validateOnly = dryRun});
   std::size_t failures = 0;
   for (const auto& [feature, done] : result.values) {
-    const std::string level = verb == "disable" ? "" : fmt::format(" to {}", updates.at(feature).maxVersionLevel);
+    const std::string level = verb == "disable" ? "" : formatted(" to {}", updates.at(feature).maxVersionLevel);
     try {
       done.get();
-      print(fmt::format("{} {} {}d{}.\n", feature, dryRun ? "can be" : "was", verb, level));
+      print(formatted("{} {} {}d{}.\n", feature, dryRun ? "can be" : "was", verb, level));
     } catch (const KafkaException& error) {
       ++failures;
-      print(fmt::format("{} not {} {}{}. {}\n", dryRun ? "Can" : "Could", verb, feature, level, reasonOf(error)));
+      print(formatted("{} not {} {}{}. {}\n", dryRun ? "Can" : "Could", verb, feature, level, reasonOf(error)));
     }
   }
-  if (failures > 0) throw ToolError(fmt::format("{} out of {} operation(s) failed.", failures, updates.size()));
+  if (failures > 0) throw ToolError(formatted("{} out of {} operation(s) failed.", failures, updates.size()));
 }
 
 int runFeatures(const Arguments& arguments) {
@@ -99,10 +99,10 @@ int runFeatures(const Arguments& arguments) {
     return 0;
   }
   const auto node = arguments.int32("node-id");
-  if (node && *node < 0) throw ToolError(fmt::format("Invalid node id {}: must be non-negative.", *node));
+  if (node && *node < 0) throw ToolError(formatted("Invalid node id {}: must be non-negative.", *node));
   const Updates updates = verb == "describe" ? Updates() : updatesOf(verb, arguments);
   if (verb != "describe" && updates.empty())
-    throw ToolError(fmt::format("You must specify at least one feature to {}", verb));
+    throw ToolError(formatted("You must specify at least one feature to {}", verb));
   Admin admin(adminConfig(arguments, "klamm-features"));
   if (verb == "describe")
     print(featuresText(admin.describeFeatures({.nodeId = node}).get()));

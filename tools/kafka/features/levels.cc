@@ -1,7 +1,6 @@
 #include "kafka/features/levels.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/text.h"
 #include "common/tools.h"
 #include "protocol/features.h"
@@ -14,24 +13,24 @@ using protocol::kMetadataVersionFeature;
 std::string levelText(std::string_view feature, std::int16_t level) {
   if (feature != kMetadataVersionFeature) return std::to_string(level);
   const protocol::MetadataVersion* version = protocol::findMetadataVersion(level);
-  return version != nullptr ? std::string(version->name) : fmt::format("UNKNOWN {}", level);
+  return version != nullptr ? std::string(version->name) : formatted("UNKNOWN {}", level);
 }
 
 std::string dependencyText(const std::string& name, std::int16_t level, bool forStorage) {
   if (name == kMetadataVersionFeature) {
     const protocol::MetadataVersion* version = protocol::findMetadataVersion(level);
-    if (version == nullptr) throw ToolError(fmt::format("Unknown metadata.version {}", level));
-    return fmt::format("{}={} ({}) has no dependencies.\n", name, level, version->name);
+    if (version == nullptr) throw ToolError(formatted("Unknown metadata.version {}", level));
+    return formatted("{}={} ({}) has no dependencies.\n", name, level, version->name);
   }
   const protocol::Feature* feature = protocol::findFeature(name);
   if (feature == nullptr) throw ToolError("Unknown feature: " + name);
   const protocol::FeatureLevel* found = feature->find(level);
   if (found == nullptr && forStorage)
-    throw ToolError(fmt::format("Feature level {} is not supported for feature {}", level, name));
-  if (found == nullptr) throw ToolError(fmt::format("No feature:{} with feature level {}", name, level));
-  if (found->needs == 0) return fmt::format("{}={} has no dependencies.\n", name, level);
-  return fmt::format("{}={} requires:\n    {}={} ({})\n", name, level, kMetadataVersionFeature, found->needs,
-                     levelText(kMetadataVersionFeature, found->needs));
+    throw ToolError(formatted("Feature level {} is not supported for feature {}", level, name));
+  if (found == nullptr) throw ToolError(formatted("No feature:{} with feature level {}", name, level));
+  if (found->needs == 0) return formatted("{}={} has no dependencies.\n", name, level);
+  return formatted("{}={} requires:\n    {}={} ({})\n", name, level, kMetadataVersionFeature, found->needs,
+                   levelText(kMetadataVersionFeature, found->needs));
 }
 
 }  // namespace
@@ -67,7 +66,7 @@ std::string featuresText(const FeatureMetadata& features) {
   for (const auto& [name, range] : features.supportedFeatures) {
     const auto finalized = features.finalizedFeatures.find(name);
     const std::int16_t level = finalized == features.finalizedFeatures.end() ? std::int16_t{0} : finalized->second.max;
-    text += fmt::format(
+    text += formatted(
         "Feature: {:<40}  SupportedMinVersion: {:<15}  SupportedMaxVersion: {:<15}  FinalizedVersionLevel: {:<15}  "
         "Epoch: {}\n",
         name, levelText(name, range.min), levelText(name, range.max), levelText(name, level), epoch);
@@ -78,9 +77,9 @@ std::string featuresText(const FeatureMetadata& features) {
 std::string versionMappingText(std::string_view release) {
   if (release.empty()) release = protocol::kLatestMetadataVersion.name;
   const std::int16_t level = metadataLevelOf(release);
-  std::string text = fmt::format("{}={} ({})\n", kMetadataVersionFeature, level, release);
+  std::string text = formatted("{}={} ({})\n", kMetadataVersionFeature, level, release);
   for (const protocol::Feature& feature : protocol::allFeatures())
-    text += fmt::format("{}={}\n", feature.name, feature.defaultLevel(level));
+    text += formatted("{}={}\n", feature.name, feature.defaultLevel(level));
   return text;
 }
 

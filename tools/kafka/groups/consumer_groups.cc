@@ -1,11 +1,11 @@
 // klamm consumer-groups: Kafka's ConsumerGroupCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "common/name_pattern.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
@@ -51,11 +51,11 @@ void listGroups(Admin& admin, const Arguments& arguments) {
 /// Explains the state of a group on standard error. Returns true if there is a table to print.
 bool explainState(const ConsumerGroupDescription& group, std::size_t rows) {
   if (group.state == "Dead")
-    say(fmt::format("\nError: Consumer group '{}' does not exist.", group.groupId));
+    say(formatted("\nError: Consumer group '{}' does not exist.", group.groupId));
   else if (group.state == "Empty")
-    say(fmt::format("\nConsumer group '{}' has no active members.", group.groupId));
+    say(formatted("\nConsumer group '{}' has no active members.", group.groupId));
   else if (group.state != "Stable")
-    say(fmt::format("\nWarning: Consumer group '{}' is rebalancing.", group.groupId));
+    say(formatted("\nWarning: Consumer group '{}' is rebalancing.", group.groupId));
   return group.state != "Dead" && rows > 0;
 }
 
@@ -136,7 +136,7 @@ bool describeGroups(Admin& admin, const Arguments& arguments) {
       }
       if (!table.empty()) print("\n" + table);
     } catch (const GroupIdNotFoundException&) {
-      say(fmt::format("\nError: Consumer group '{}' does not exist.", name));
+      say(formatted("\nError: Consumer group '{}' does not exist.", name));
       fine = false;
     }
   }
@@ -165,7 +165,7 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
           admin.describeTopics({topic}, {.timeout = timeoutOption(arguments)}).values.at(topic).get();
       for (const auto& partition : described.partitions) partitions.push_back({topic, partition.partition});
     } catch (const KafkaException& error) {
-      table.add({topic, "-", fmt::format("Error: {}", printable(error.what()))});
+      table.add({topic, "-", formatted("Error: {}", printable(error.what()))});
       fine = false;
     }
   }
@@ -176,15 +176,15 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
       try {
         result.get();
       } catch (const KafkaException& error) {
-        status = fmt::format("Error: {}", printable(error.what()));
+        status = formatted("Error: {}", printable(error.what()));
         fine = false;
       }
       table.add({partition.topic, std::to_string(partition.partition), status});
     }
   }
   if (fine)
-    print(fmt::format("Request succeeded for deleting offsets from group {}.\n\n{}", group,
-                      table.text(/*padLast=*/true)));
+    print(
+        formatted("Request succeeded for deleting offsets from group {}.\n\n{}", group, table.text(/*padLast=*/true)));
   else
     print("Encountered some partition-level error, see the follow-up details.\n\n" + table.text(/*padLast=*/true));
   return fine;
@@ -192,8 +192,8 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
 
 void validateRegex(const std::string& regex) {
   const NamePattern pattern(regex);
-  print(pattern.error().empty() ? fmt::format("The regular expression `{}` is valid.\n", regex)
-                                : fmt::format("The regular expression `{}` is invalid: {}.\n", regex, pattern.error()));
+  print(pattern.error().empty() ? formatted("The regular expression `{}` is valid.\n", regex)
+                                : formatted("The regular expression `{}` is invalid: {}.\n", regex, pattern.error()));
 }
 
 int runConsumerGroups(const Arguments& arguments) {
@@ -216,7 +216,7 @@ int runConsumerGroups(const Arguments& arguments) {
     else
       fine = resetOffsets(admin, arguments);
   } catch (const KafkaException& error) {
-    say(fmt::format("\nError: Executing consumer group command failed due to {}", printable(error.what())));
+    say(formatted("\nError: Executing consumer group command failed due to {}", printable(error.what())));
     return 1;
   }
   return fine ? 0 : 1;

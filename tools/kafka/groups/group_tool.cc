@@ -1,10 +1,8 @@
 #include "kafka/groups/group_tool.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/styled_text.h"
@@ -40,7 +38,7 @@ void checkGroupOptions(const Arguments& arguments, std::span<const std::string_v
       throw UsageError("Option [describe] does not take a value for [state]");
   }
   if (arguments.countOf(actions) != 1)
-    throw UsageError(fmt::format("Command must include exactly one action: --{}", fmt::join(actions, ", --")));
+    throw UsageError(formatted("Command must include exactly one action: --{}", joinedWith(actions, ", --")));
   // Silently ignoring an option could delete more than the user intended.
   if (arguments.has("delete") && arguments.has("topic"))
     throw UsageError("Option [delete] deletes whole groups: use [delete-offsets] for the offsets of a topic");
@@ -84,8 +82,8 @@ std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_vie
   for (const std::string& word : splitList(text)) {
     const std::string_view name = knownAs(word, known);
     if (name.empty())
-      throw UsageError(fmt::format("Invalid {} list '{}'. Valid {}s are: {}", option == "type" ? "types" : option, text,
-                                   option, fmt::join(known, ", ")));
+      throw UsageError(formatted("Invalid {} list '{}'. Valid {}s are: {}", option == "type" ? "types" : option, text,
+                                 option, joinedWith(known, ", ")));
     chosen.emplace_back(name);
   }
   return chosen;
@@ -103,14 +101,14 @@ bool reportDeletions(std::string_view kind, const AdminResult<std::string, void>
     }
   }
   if (failures.empty()) {
-    print(fmt::format("Deletion of requested {} groups ({}) was successful.\n", kind, fmt::join(deleted, ", ")));
+    print(formatted("Deletion of requested {} groups ({}) was successful.\n", kind, joinedWith(deleted, ", ")));
     return true;
   }
-  say(fmt::format("\nError: Deletion of some {} groups failed:", kind));
+  say(formatted("\nError: Deletion of some {} groups failed:", kind));
   for (const auto& [name, reason] : failures)
-    say(fmt::format("* Group '{}' could not be deleted due to: {}", name, reason));
+    say(formatted("* Group '{}' could not be deleted due to: {}", name, reason));
   if (!deleted.empty())
-    print(fmt::format("\nThese {} groups were deleted successfully: {}\n", kind, fmt::join(deleted, ", ")));
+    print(formatted("\nThese {} groups were deleted successfully: {}\n", kind, joinedWith(deleted, ", ")));
   return false;
 }
 

@@ -1,13 +1,12 @@
 #include "kafka/groups/reset.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <limits>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "common/client_config.h"
@@ -48,7 +47,7 @@ TopicPartitions partitionsInScope(Admin& admin, const Arguments& arguments, cons
     try {
       for (const auto& partition : topic.get().partitions) partitions.push_back({name, partition.partition});
     } catch (const KafkaException& error) {
-      throwError({error.error().code(), fmt::format("topic '{}': {}", name, reasonOf(error))});
+      throwError({error.error().code(), formatted("topic '{}': {}", name, reasonOf(error))});
     }
   }
   return partitions;
@@ -67,10 +66,10 @@ void requirePartitions(Admin& admin, const TopicPartitions& partitions) {
   const FoundPartitions present = findPartitions(admin, partitions, {});
   if (const std::string missing = without(partitions, present.existing); !missing.empty())
     throw UnknownTopicOrPartitionException(
-        Error(ErrorCode::UnknownTopicOrPartition, fmt::format("The partitions \"{}\" do not exist", missing)));
+        Error(ErrorCode::UnknownTopicOrPartition, formatted("The partitions \"{}\" do not exist", missing)));
   if (const std::string leaderless = without(partitions, present.withLeader); !leaderless.empty())
     throw LeaderNotAvailableException(
-        Error(ErrorCode::LeaderNotAvailable, fmt::format("The partitions \"{}\" have no leader", leaderless)));
+        Error(ErrorCode::LeaderNotAvailable, formatted("The partitions \"{}\" have no leader", leaderless)));
 }
 
 /// Clamps offsets to the log's range and prints a warning, as Kafka's tool does.
@@ -84,12 +83,12 @@ void keepWithinLog(Admin& admin, Offsets& offsets) {
     const std::int64_t first = earliest.at(partition).offset;
     const std::int64_t end = latest.at(partition).offset;
     if (offset > end) {
-      say(fmt::format(
+      say(formatted(
           "WARN: New offset ({}) is higher than latest offset for topic partition {}. Value will be set to {}", offset,
           partition.toString(), end));
       offset = end;
     } else if (offset < first) {
-      say(fmt::format(
+      say(formatted(
           "WARN: New offset ({}) is lower than earliest offset for topic partition {}. Value will be set to {}", offset,
           partition.toString(), first));
       offset = first;
@@ -105,8 +104,8 @@ Offsets atTime(Admin& admin, const TopicPartitions& partitions, std::int64_t tim
        listOffsetsAt(admin, partitions, OffsetSpec::forTimestamp(std::max<std::int64_t>(timestamp, 0)))) {
     offsets[partition] = found.offset >= 0 ? found.offset : latest.at(partition).offset;
     if (found.offset < 0)
-      say(fmt::format("\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
-                      partition.partition, partition.topic));
+      say(formatted("\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
+                    partition.partition, partition.topic));
   }
   return offsets;
 }
@@ -165,8 +164,8 @@ void exportPlan(const ResetPlan& plan, bool includesGroup) {
   std::string text;
   for (const auto& [group, offsets] : plan)
     for (const auto& [partition, offset] : offsets)
-      text += fmt::format("{}{},{},{}\n", includesGroup ? csvField(group) + "," : "", csvField(partition.topic),
-                          partition.partition, offset);
+      text += formatted("{}{},{},{}\n", includesGroup ? csvField(group) + "," : "", csvField(partition.topic),
+                        partition.partition, offset);
   print(text + "\n");
 }
 
@@ -253,7 +252,7 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
     } catch (const GroupIdNotFoundException&) {
     }
     if (state != "Empty" && state != "Dead") {
-      say(fmt::format(
+      say(formatted(
           "\nError: Assignments can only be reset if the group '{}' is inactive, but the current state is {}.", group,
           state));
       succeeded = false;
@@ -287,7 +286,7 @@ bool resetShareOffsets(Admin& admin, const Arguments& arguments) {
   const std::string group = arguments.required("group");
   try {
     if (!admin.describeShareGroups({group}).values.at(group).get().members.empty()) {
-      say(fmt::format("Share group '{}' is not empty.", group));
+      say(formatted("Share group '{}' is not empty.", group));
       return false;
     }
   } catch (const GroupIdNotFoundException&) {  // the reset creates it

@@ -1,10 +1,9 @@
 #include "kafka/groups/reset_file.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/lists.h"
 #include "common/styled_text.h"
@@ -47,14 +46,14 @@ std::vector<ResetRow> readResetRows(const std::string& path, const std::vector<s
   CsvReader reader(text);
   while (const auto row = reader.next()) {
     const auto refusal = [&](std::string_view cause) {
-      return UsageError(fmt::format("{}:{}: {}", path, row->line, cause));
+      return UsageError(formatted("{}:{}: {}", path, row->line, cause));
     };
     std::vector<std::string> fields = row->fields;
     if (row->hasOpenQuote) throw refusal("a quote is not closed");
     if (fields.size() != 3 && fields.size() != 4)
       throw refusal("a line should be topic,partition,offset or group,topic,partition,offset");
     if (width != 0 && fields.size() != width)
-      throw refusal(fmt::format("this line has {} fields, but the first has {}", fields.size(), width));
+      throw refusal(formatted("this line has {} fields, but the first has {}", fields.size(), width));
     width = fields.size();
     if (const auto named = columnsInHeader(*row); !named.empty()) {
       columns = named;
@@ -64,8 +63,8 @@ std::vector<ResetRow> readResetRows(const std::string& path, const std::vector<s
     const auto partition = parseDecimal<std::int32_t>(fields[width - 2]);
     const auto offset = parseDecimal<std::int64_t>(fields[width - 1]);
     if (!partition || !offset)
-      throw refusal(fmt::format("the {} must be an integer; a line should be {}topic,partition,offset",
-                                partition ? "offset" : "partition", width == 4 ? "group," : ""));
+      throw refusal(formatted("the {} must be an integer; a line should be {}topic,partition,offset",
+                              partition ? "offset" : "partition", width == 4 ? "group," : ""));
     if (fields[width - 3].empty()) throw refusal("the topic is empty");
     if (width == 3 && groups.size() != 1)
       throw refusal("for several groups, a line should be group,topic,partition,offset");
@@ -93,19 +92,19 @@ ResetPlan readResetFile(const Arguments& arguments, const std::vector<std::strin
   std::map<std::string, std::vector<std::size_t>> skippedLines;  // by what they are about
   for (const ResetRow& row : readResetRows(path, groups)) {
     if (!selectedGroups.contains(row.group))
-      skippedLines[fmt::format("group '{}'", row.group)].push_back(row.line);
+      skippedLines[formatted("group '{}'", row.group)].push_back(row.line);
     else if (!isInTopicOption(arguments, row.partition))
-      skippedLines[fmt::format("partitions of '{}'", row.partition.topic)].push_back(row.line);
+      skippedLines[formatted("partitions of '{}'", row.partition.topic)].push_back(row.line);
     else if (plan[row.group].try_emplace(row.partition, row.offset).first->second != row.offset)
-      throw UsageError(fmt::format("{}:{}: an earlier line gives {} another offset", path, row.line,
-                                   printable(row.partition.toString())));
+      throw UsageError(formatted("{}:{}: an earlier line gives {} another offset", path, row.line,
+                                 printable(row.partition.toString())));
   }
   for (const auto& [subject, lines] : skippedLines)
-    say(fmt::format("Warning: {}:{}: skipped {} row{} for {}, which the command does not select.", path, lines.front(),
-                    lines.size(), pluralSuffix(lines), printable(subject)));
+    say(formatted("Warning: {}:{}: skipped {} row{} for {}, which the command does not select.", path, lines.front(),
+                  lines.size(), pluralSuffix(lines), printable(subject)));
   if (plan.empty()) throw UsageError(path + " has no row for the selected groups and topics");
   for (const std::string& group : arguments.all("group"))
-    if (!plan.contains(group)) say(fmt::format("Warning: {} has no row for group '{}'.", path, printable(group)));
+    if (!plan.contains(group)) say(formatted("Warning: {} has no row for group '{}'.", path, printable(group)));
   return plan;
 }
 

@@ -1,9 +1,8 @@
 // klamm share-groups: Kafka's ShareGroupCommand.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
@@ -67,7 +66,7 @@ class ShareGroupsTool {
       try {
         fine &= printGroup(group.get());
       } catch (const GroupIdNotFoundException&) {
-        say(fmt::format("\nError: Share group '{}' does not exist.", name));
+        say(formatted("\nError: Share group '{}' does not exist.", name));
         fine = false;
       }
     }
@@ -76,7 +75,7 @@ class ShareGroupsTool {
 
   bool printGroup(const ShareGroupDescription& group) {
     if (!arguments_.has("members") && !arguments_.has("state")) return printOffsets(group.groupId);
-    if (group.members.empty()) say(fmt::format("\nShare group '{}' has no active members.", group.groupId));
+    if (group.members.empty()) say(formatted("\nShare group '{}' has no active members.", group.groupId));
     if (arguments_.has("state"))
       print("\n" + shareStateTable(group, arguments_.has("verbose")));
     else if (!group.members.empty())
@@ -87,7 +86,7 @@ class ShareGroupsTool {
   bool printOffsets(const std::string& group) {
     const ShareGroupOffsets offsets =
         admin_.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = timeout_}).values.at(group).get();
-    print(offsets.empty() ? fmt::format("\nShare group '{}' has no offset information.\n", group)
+    print(offsets.empty() ? formatted("\nShare group '{}' has no offset information.\n", group)
                           : "\n" + shareOffsetsTable(group, offsets, arguments_.has("verbose")));
     bool fine = true;
     for (const auto& [partition, info] : offsets) {
@@ -105,7 +104,7 @@ class ShareGroupsTool {
       if (std::ranges::binary_search(existing, name, {}, &GroupListing::groupId))
         groups.push_back(name);
       else
-        failures[name] = fmt::format("Group '{}' is not a share group.", name);
+        failures[name] = formatted("Group '{}' is not a share group.", name);
     }
     return reportDeletions("share", admin_.deleteShareGroups(groups, {.timeout = timeout_}), std::move(failures));
   }
@@ -140,7 +139,7 @@ int runShareGroups(const Arguments& arguments) {
   try {
     return tool.run() ? 0 : 1;
   } catch (const KafkaException& error) {
-    say(fmt::format("\nError: Executing share group command failed due to {}", printable(error.what())));
+    say(formatted("\nError: Executing share group command failed due to {}", printable(error.what())));
     return 1;
   }
 }

@@ -1,8 +1,8 @@
 #include "kafka/groups/tables.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+
+#include "base/format.h"
 
 namespace klamm::tools {
 namespace {
@@ -39,7 +39,7 @@ bool isMigrating(const ConsumerGroupDescription& group) {
   return has(true) && has(false);
 }
 
-std::string coordinatorText(const Node& node) { return fmt::format("{}:{}  ({})", node.host, node.port, node.id); }
+std::string coordinatorText(const Node& node) { return formatted("{}:{}  ({})", node.host, node.port, node.id); }
 
 }  // namespace
 
@@ -63,7 +63,7 @@ std::string Table::text(bool padLast, std::string_view after) const {
       if (last && !padLast)
         text += cellOf(i);
       else
-        fmt::format_to(std::back_inserter(text), "{:<{}}", cellOf(i), widths[i]);
+        appendFormatted(text, "{:<{}}", cellOf(i), widths[i]);
       if (!last) text += ' ';
     }
     text.append(after).append("\n");
@@ -132,7 +132,7 @@ std::string membersTable(const ConsumerGroupDescription& group, bool verbose) {
                                orMissing(group.targetAssignmentEpoch), target.empty() ? std::string(kMissing) : target})
         row.push_back(std::move(cell));
     }
-    if (showsUpgraded) row.push_back(member.upgraded ? fmt::to_string(*member.upgraded) : std::string(kMissing));
+    if (showsUpgraded) row.push_back(member.upgraded ? formatted("{}", *member.upgraded) : std::string(kMissing));
     table.add(std::move(row));
   }
   return table.text(!showsUpgraded, verbose ? "" : " ");
@@ -223,7 +223,7 @@ std::string groupsTable(const std::vector<GroupListing>& groups) {
   for (const GroupListing& group : groups)
     width = std::max({width, group.groupId.size(), group.type.size(), group.protocol.size()});
   const auto line = [width](std::string_view id, std::string_view type, std::string_view protocol) {
-    return fmt::format("{1:<{0}} {2:<{0}} {3:<{0}}", width, id, type, protocol);
+    return formatted("{1:<{0}} {2:<{0}} {3:<{0}}", width, id, type, protocol);
   };
   std::string text = line("GROUP", "TYPE", "PROTOCOL") + "\n";
   for (const GroupListing& group : groups) text += line(group.groupId, group.type, group.protocol) + " \n";

@@ -1,11 +1,11 @@
 // klamm consumer-perf-test: measures consumer throughput.
 
-#include <fmt/format.h>
 #include <klamm/consumer.h>
 
 #include <algorithm>
 #include <chrono>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
@@ -64,16 +64,16 @@ std::string columns(const ReadTotals& from, const ReadTotals& to) {
   const std::int64_t rebalance = to.rebalanceMillis - from.rebalanceMillis;
   const std::int64_t fetch = millisBetween(from.at, to.at) - rebalance;
   const double fetchSeconds = static_cast<double>(fetch) / 1000.0;
-  return fmt::format("{:.4f}, {}, {}, {}, {}, {}, {}, {}", to.megabytes(), quotient(megabytes / seconds), to.records,
-                     quotient(records / seconds), rebalance, fetch, quotient(megabytes / fetchSeconds),
-                     quotient(records / fetchSeconds));
+  return formatted("{:.4f}, {}, {}, {}, {}, {}, {}, {}", to.megabytes(), quotient(megabytes / seconds), to.records,
+                   quotient(records / seconds), rebalance, fetch, quotient(megabytes / fetchSeconds),
+                   quotient(records / fetchSeconds));
 }
 
 PropertyMap perfConsumerProperties(const Arguments& arguments) {
   PropertyMap properties = readingPerfProperties(arguments, "perf-consumer-client");
   const auto number = std::chrono::system_clock::now().time_since_epoch().count() / 1000 % 100000;
   // As in Kafka's tool, the settings do not choose the group. A service's file would make that service skip records.
-  properties["group.id"] = arguments.text("group").value_or(fmt::format("perf-consumer-{}", number));
+  properties["group.id"] = arguments.text("group").value_or(formatted("perf-consumer-{}", number));
   mergeOption(properties, arguments, "fetch-size", "max.partition.fetch.bytes", "");
   properties["auto.offset.reset"] = arguments.has("from-latest") ? "latest" : "earliest";
   properties.try_emplace("isolation.level", "read_uncommitted");  // Kafka's default
@@ -110,19 +110,19 @@ class ConsumerPerfTest {
     }
     if (now_.records < settings_.wanted && stop.stopped() == 0) settings_.warnOfTimeout();
     if (!settings_.detailed)
-      print(fmt::format("{}, {}, {}\n", settings_.dates.format(start.at), settings_.dates.format(now_.at),
-                        columns(start, now_)));
+      print(formatted("{}, {}, {}\n", settings_.dates.format(start.at), settings_.dates.format(now_.at),
+                      columns(start, now_)));
   }
 
  private:
   void printHeader() const {
     print(
-        fmt::format("{}data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
-                    "fetch.MB.sec, fetch.nMsg.sec\n",
-                    settings_.detailed ? "time, threadId, " : "start.time, end.time, "));
+        formatted("{}data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
+                  "fetch.MB.sec, fetch.nMsg.sec\n",
+                  settings_.detailed ? "time, threadId, " : "start.time, end.time, "));
   }
   void printWindow(const ReadTotals& window) const {
-    print(fmt::format("{}, 0, {}\n", settings_.dates.format(now_.at), columns(window, now_)));
+    print(formatted("{}, 0, {}\n", settings_.dates.format(now_.at), columns(window, now_)));
   }
 
   ByteConsumer& consumer_;

@@ -1,11 +1,10 @@
 #include "kafka/perf/date_format.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cctype>
 #include <ctime>
 
+#include "base/format.h"
 #include "common/arguments.h"
 
 namespace klamm::tools {
@@ -65,8 +64,8 @@ DateFormat::DateFormat(std::string pattern) : pattern_(std::move(pattern)) {
       pattern_, [](char) {},
       [&](char letter, std::size_t) {
         if (kLetters.find(letter) == std::string_view::npos)
-          throw UsageError(fmt::format("--date-format: the letter '{}' is not supported; use {} and text in quotes",
-                                       letter, kLetters));
+          throw UsageError(formatted("--date-format: the letter '{}' is not supported; use {} and text in quotes",
+                                     letter, kLetters));
       });
 }
 
@@ -80,7 +79,7 @@ std::string DateFormat::format(std::chrono::system_clock::time_point time) const
       pattern_, [&](char c) { out.push_back(c); },
       [&](char letter, std::size_t width) {
         const int value = fieldOf(letter, calendar, static_cast<int>(millis % 1000));
-        out += fmt::format("{:0{}}", letter == 'y' && width == 2 ? value % 100 : value, width);
+        out += formatted("{:0{}}", letter == 'y' && width == 2 ? value % 100 : value, width);
       });
   return out;
 }

@@ -1,6 +1,5 @@
 // klamm e2e-latency: Kafka's EndToEndLatency.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
@@ -9,6 +8,7 @@
 #include <iterator>
 #include <random>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/line_reader.h"
 #include "common/terminal.h"
@@ -47,16 +47,16 @@ Arguments withNamedArguments(const Arguments& arguments) {
   if (!arguments.order().empty()) throw UsageError("'" + words.front() + "' does not belong to an option");
   if (words.size() < std::size(kPositions) - 1 || words.size() > std::size(kPositions))
     throw UsageError(
-        fmt::format("Invalid number of arguments. Expected 5 or 6 positional arguments, but got {}.", words.size()));
+        formatted("Invalid number of arguments. Expected 5 or 6 positional arguments, but got {}.", words.size()));
   say("Warning: positional arguments are deprecated and will be removed in a future version. Use options instead.");
   std::vector<std::string> named;
-  for (std::size_t i = 0; i < words.size(); ++i) named.push_back(fmt::format("--{}={}", kPositions[i], words[i]));
+  for (std::size_t i = 0; i < words.size(); ++i) named.push_back(formatted("--{}={}", kPositions[i], words[i]));
   return parseArguments({.options = kE2eLatencyOptions}, named);
 }
 
 std::int32_t numberAtLeast(const Arguments& arguments, std::string_view option, std::int32_t minimum) {
   const std::int32_t number = arguments.int32(option).value_or(0);
-  if (number < minimum) throw UsageError(fmt::format("Value for --{} must be an integer, {} or more", option, minimum));
+  if (number < minimum) throw UsageError(formatted("Value for --{} must be an integer, {} or more", option, minimum));
   return number;
 }
 
@@ -72,7 +72,7 @@ class RandomRecords {
         headerValueSize_(numberAtLeast(arguments, "record-header-size", -1)) {
     const double header = 1.0 * headerKeySize_ + headerValueSize_ + sizeof(Header);
     if (headers_ * header + keySize_ + valueSize_ > kMaxLineBytes)
-      throw UsageError(fmt::format("a record's key, value and headers must have at most {} bytes", kMaxLineBytes));
+      throw UsageError(formatted("a record's key, value and headers must have at most {} bytes", kMaxLineBytes));
   }
 
   LatencyRecord next() {
@@ -121,8 +121,8 @@ TopicPartitions prepareTopic(const PropertyMap& properties, const std::string& t
     for (const auto& info : description.partitions) partitions.push_back({topic, info.partition});
     return partitions;
   } catch (const UnknownTopicOrPartitionException&) {
-    print(fmt::format("Topic \"{}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n",
-                      topic));
+    print(formatted("Topic \"{}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n",
+                    topic));
     admin.createTopics({{.name = topic, .partitions = 1, .replicationFactor = 1}}).all.get();
     return {{topic, 0}};
   }
@@ -131,8 +131,7 @@ TopicPartitions prepareTopic(const PropertyMap& properties, const std::string& t
 /// Waits for the record that was just sent. Throws if any other record arrives.
 void receive(LatencyConsumer& consumer, const RecordMetadata& sent) {
   const auto records = consumer.poll(kReceiveTimeout);
-  if (records.isEmpty())
-    throw ToolError(fmt::format("The record did not arrive within {} ms", kReceiveTimeout.count()));
+  if (records.isEmpty()) throw ToolError(formatted("The record did not arrive within {} ms", kReceiveTimeout.count()));
   for (const auto& record : records) {
     if (record.partition != sent.partition || record.offset != sent.offset)
       throw ToolError("Received a record that this test did not send. Use a topic that nothing else writes to");
@@ -143,8 +142,8 @@ void printLatencies(const LatencyHistogram& latencies) {
   const auto millis = [&](double share) {
     return std::chrono::duration_cast<Millis>(latencies.percentile(share)).count();
   };
-  print(fmt::format("Avg latency: {:.4f} ms\nPercentiles: 50th = {}, 99th = {}, 99.9th = {}\n",
-                    latencies.averageMillis(), millis(0.5), millis(0.99), millis(0.999)));
+  print(formatted("Avg latency: {:.4f} ms\nPercentiles: 50th = {}, 99th = {}, 99.9th = {}\n", latencies.averageMillis(),
+                  millis(0.5), millis(0.99), millis(0.999)));
 }
 
 int runE2eLatency(const Arguments& given) {
@@ -166,7 +165,7 @@ int runE2eLatency(const Arguments& given) {
     const auto latency = std::chrono::steady_clock::now() - begin;
     latencies.add(std::chrono::round<Micros>(latency));
     if (i % kRecordsPerLine == 0)
-      print(fmt::format("{}\t{:.6f}\n", i, std::chrono::duration<double, std::milli>(latency).count()));
+      print(formatted("{}\t{:.6f}\n", i, std::chrono::duration<double, std::milli>(latency).count()));
   }
   printLatencies(latencies);
   return 0;

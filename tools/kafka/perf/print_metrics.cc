@@ -1,10 +1,10 @@
 #include "kafka/perf/print_metrics.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
 #include <map>
+
+#include "base/format.h"
 
 namespace klamm::tools {
 namespace {
@@ -12,8 +12,8 @@ namespace {
 /// Formats the tags like a Java map.
 std::string metricName(const Metric& metric) {
   std::string tags;
-  for (const auto& [key, value] : metric.tags) tags += fmt::format("{}{}={}", tags.empty() ? "" : ", ", key, value);
-  return fmt::format("{}:{}:{{{}}}", metric.group, metric.name, tags);
+  for (const auto& [key, value] : metric.tags) tags += formatted("{}{}={}", tags.empty() ? "" : ", ", key, value);
+  return formatted("{}:{}:{{{}}}", metric.group, metric.name, tags);
 }
 
 }  // namespace
@@ -26,10 +26,10 @@ std::string metricsTable(const Metrics& metrics) {
     const auto at = sorted.insert_or_assign(metricName(metric), metric.value).first;
     width = std::max(width, at->first.size());
   }
-  std::string table = fmt::format("\n{:<{}}   {}\n", "Metric Name", width, "Value");
+  std::string table = formatted("\n{:<{}}   {}\n", "Metric Name", width, "Value");
   for (const auto& [name, value] : sorted) {
-    table += fmt::format("{:<{}} : {}\n", name, width,
-                         std::isnan(value) ? std::string("NaN") : fmt::format("{:.3f}", value));
+    table +=
+        formatted("{:<{}} : {}\n", name, width, std::isnan(value) ? std::string("NaN") : formatted("{:.3f}", value));
   }
   return table;
 }

@@ -1,6 +1,5 @@
 // klamm producer-perf-test: measures producer throughput and latency.
 
-#include <fmt/format.h>
 #include <klamm/producer.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/read_file.h"
 #include "base/read_text.h"
 #include "common/client_config.h"
@@ -88,7 +88,7 @@ class PayloadGenerator {
   void fillWithLetters(std::int32_t size) {
     if (size <= 0) throw UsageError("--record-size must be greater than 0");
     if (std::cmp_greater(size, kMaxLineBytes))
-      throw UsageError(fmt::format("--record-size must be at most {}", kMaxLineBytes));
+      throw UsageError(formatted("--record-size must be at most {}", kMaxLineBytes));
     size_ = size;
     std::uniform_int_distribution<int> letter('A', 'Z');
     letters_.resize(kLetters + 2 * static_cast<std::size_t>(size));
@@ -104,7 +104,7 @@ class PayloadGenerator {
     letters_ = *std::move(text);
     lines_ = delimiter.split(withoutByteOrderMark(letters_));
     if (letters_.empty() || lines_.empty()) throw UsageError("File does not contain any data: " + path);
-    say(fmt::format("Number of records read: {}", lines_.size()));
+    say(formatted("Number of records read: {}", lines_.size()));
     picked_ = lines_.data();
     static_cast<void>(nextLine());
     static_cast<void>(nextLine());
@@ -141,14 +141,14 @@ class IntervalStatistics {
   [[nodiscard]] TimePoint start() const noexcept { return start_; }
 
   void printWindow(TimePoint now) const {
-    print(fmt::format(
+    print(formatted(
         "{} records sent, {:.1f} records/sec ({:.2f} MB/sec), {:.1f} ms avg latency, {:.1f} ms max latency.\n",
         delays_.count(), perSecond(static_cast<double>(delays_.count()), now), perSecond(mebibytes(), now),
         delays_.averageMillis(), maxMillis()));
   }
   void printTotal(std::string_view kind, TimePoint now) const {
     const auto millis = [&](double share) { return delays_.percentile(share).count() / 1000; };
-    print(fmt::format(
+    print(formatted(
         "{} {}records sent, {:.6f} records/sec ({:.2f} MB/sec), {:.2f} ms avg latency, {:.2f} ms max latency, {} ms "
         "50th, {} ms 95th, {} ms 99th, {} ms 99.9th.\n",
         delays_.count(), kind, perSecond(static_cast<double>(delays_.count()), now), perSecond(mebibytes(), now),
@@ -253,9 +253,8 @@ PropertyMap perfProducerProperties(const Arguments& arguments) {
   mergeBootstrap(properties, arguments);
   if (const auto id = arguments.text("transactional-id")) properties["transactional.id"] = *id;
   if (arguments.has("transaction-duration-ms"))
-    properties.try_emplace("transactional.id",
-                           fmt::format("performance-producer-{}-{}", ::getpid(),
-                                       std::chrono::system_clock::now().time_since_epoch().count()));
+    properties.try_emplace("transactional.id", formatted("performance-producer-{}-{}", ::getpid(),
+                                                         std::chrono::system_clock::now().time_since_epoch().count()));
   properties.try_emplace("client.id", "perf-producer-client");
   return properties;
 }
@@ -335,8 +334,8 @@ int runProducerPerfTest(const Arguments& arguments) {
     throw UsageError(
         "The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.");
   if (warmup > 0)
-    print(fmt::format("Warmup first {} records. Steady state results will print after the complete test summary.\n",
-                      warmup));
+    print(formatted("Warmup first {} records. Steady state results will print after the complete test summary.\n",
+                    warmup));
 
   PayloadGenerator payloads(arguments);
   const PropertyMap properties = perfProducerProperties(arguments);
@@ -364,7 +363,7 @@ int runProducerPerfTest(const Arguments& arguments) {
   producer.close();
   statistics.printTotal(end);
   print(metricsTable(metrics));
-  if (statistics.failures() > 0) reportError(fmt::format("{} records could not be sent", statistics.failures()));
+  if (statistics.failures() > 0) reportError(formatted("{} records could not be sent", statistics.failures()));
   if (stop.stopped() != 0) return stop.exitCode();
   return statistics.failures() > 0 ? 1 : 0;
 }

@@ -1,9 +1,8 @@
 #include "kafka/perf/reading.h"
 
-#include <fmt/format.h>
-
 #include <cmath>
 
+#include "base/format.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {
@@ -17,7 +16,7 @@ std::int64_t wantedRecords(const Arguments& arguments) {
   const std::string_view option = arguments.has("messages") ? "messages" : "num-records";
   static_cast<void>(arguments.required(option));
   const std::int64_t wanted = *arguments.int64(option);
-  if (wanted < 0) throw UsageError(fmt::format("--{} must not be negative", option));
+  if (wanted < 0) throw UsageError(formatted("--{} must not be negative", option));
   return wanted;
 }
 
@@ -26,7 +25,7 @@ std::int64_t wantedRecords(const Arguments& arguments) {
 std::string quotient(double value) {
   if (std::isnan(value)) return "NaN";
   if (std::isinf(value)) return "Infinity";
-  return fmt::format("{:.4f}", value);
+  return formatted("{:.4f}", value);
 }
 
 void ReadTotals::add(const ConsumerRecords<BytesView, BytesView>& polled) {
@@ -47,7 +46,7 @@ ConsumerPerfSettings::ConsumerPerfSettings(const Arguments& arguments)
 }
 
 void ConsumerPerfSettings::warnOfTimeout() const {
-  print(fmt::format(
+  print(formatted(
       "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
       "--timeout option to increase the timeout.\n",
       timeout));

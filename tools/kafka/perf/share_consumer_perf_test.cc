@@ -1,11 +1,11 @@
 // klamm share-consumer-perf-test: measures the throughput of a share group.
 
-#include <fmt/format.h>
 #include <klamm/share_consumer.h>
 
 #include <atomic>
 #include <future>
 
+#include "base/format.h"
 #include "common/close_consumer.h"
 #include "common/styled_text.h"
 #include "kafka/perf/print_metrics.h"
@@ -31,14 +31,14 @@ class SharePerfTest {
     const std::string topic = arguments.required("topic");
     const std::int32_t threads = arguments.int32("threads").value_or(1);
     if (threads < 1 || threads > kMaxThreads)
-      throw UsageError(fmt::format("--threads must be from 1 to {}", kMaxThreads));
+      throw UsageError(formatted("--threads must be from 1 to {}", kMaxThreads));
     PropertyMap properties = readingPerfProperties(arguments, "perf-share-consumer-client");
     properties["group.id"] = arguments.text("group").value_or("perf-share-consumer");  // never a service's own group
     mergeOption(properties, arguments, "fetch-size", "fetch.max.bytes", "1048576");
     properties.try_emplace("check.crcs", "false");  // as in Kafka's tool
     const std::string clientId = properties.at("client.id");
     for (std::int32_t number = 1; number <= threads; ++number) {
-      if (threads > 1) properties["client.id"] = fmt::format("{}-{}", clientId, number);
+      if (threads > 1) properties["client.id"] = formatted("{}-{}", clientId, number);
       members_.push_back({number, properties.at("client.id"),
                           ShareConsumer<BytesView, BytesView>(clientConfig(properties, ClientKind::Consumer))});
       members_.back().consumer.subscribe({topic});
@@ -96,7 +96,7 @@ class SharePerfTest {
       now.add(records);
       records_ += records.count();
       if (settings_.detailed && millisBetween(window.at, now.at) >= settings_.interval)
-        print(fmt::format("{} for share consumer {}\n", line(std::exchange(window, now), now), member.number));
+        print(formatted("{} for share consumer {}\n", line(std::exchange(window, now), now), member.number));
     }
   }
 
@@ -104,8 +104,8 @@ class SharePerfTest {
   void finish(Member& member) {
     for (const auto& [partition, error] : member.consumer.commitSync(kTimeoutAfterSignal))
       if (error)
-        say(fmt::format("Warning: cannot accept the last records of {}: {}", partition.toString(),
-                        printable(error.message())));
+        say(formatted("Warning: cannot accept the last records of {}: {}", partition.toString(),
+                      printable(error.message())));
     if (!closeConsumer(member.consumer, stop_)) hasFailed_ = true;
   }
 
@@ -115,8 +115,8 @@ class SharePerfTest {
       all.bytes += member.totals.bytes;
       member.totals.at = all.at;
       if (arguments_.has("show-consumer-stats"))
-        print(fmt::format("Share consumer {} having client id {} consumption metrics- {}\n", member.number,
-                          member.clientId, line(start, member.totals)));
+        print(formatted("Share consumer {} having client id {} consumption metrics- {}\n", member.number,
+                        member.clientId, line(start, member.totals)));
     }
     if (all.records < settings_.wanted && stop_.stopped() == 0) settings_.warnOfTimeout();
     print(line(start, all) + "\n");
@@ -127,10 +127,10 @@ class SharePerfTest {
   /// Rates cover the interval, and counts cover the whole run.
   [[nodiscard]] std::string line(const ReadTotals& from, const ReadTotals& to) const {
     const double seconds = secondsBetween(from.at, to.at);
-    return fmt::format("{}, {}, {:.4f}, {}, {}, {}, {}", settings_.dates.format(from.at), settings_.dates.format(to.at),
-                       to.megabytes(), quotient((to.megabytes() - from.megabytes()) / seconds),
-                       quotient(static_cast<double>(to.records - from.records) / seconds), to.records,
-                       millisBetween(from.at, to.at));
+    return formatted("{}, {}, {:.4f}, {}, {}, {}, {}", settings_.dates.format(from.at), settings_.dates.format(to.at),
+                     to.megabytes(), quotient((to.megabytes() - from.megabytes()) / seconds),
+                     quotient(static_cast<double>(to.records - from.records) / seconds), to.records,
+                     millisBetween(from.at, to.at));
   }
 
   const Arguments& arguments_;

@@ -1,12 +1,12 @@
 #include "kafka/quorum/describe.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <vector>
 
+#include "base/format.h"
 #include "common/table.h"
 #include "common/tools.h"
+#include "json/json_text.h"
 
 namespace klamm::tools {
 namespace {
@@ -23,18 +23,18 @@ const ReplicaState& leaderOf(const QuorumInfo& quorum) {
 }
 
 std::string replicasText(const QuorumInfo& quorum, const std::vector<ReplicaState>& replicas) {
-  std::string text = "[";
+  constexpr auto kSpacing = JsonText::Spacing::AfterSeparators;
+  std::vector<JsonText> items;
   for (const ReplicaState& replica : replicas) {
-    text += fmt::format("{}{{\"id\": {}", text.size() > 1 ? ", " : "", replica.replicaId);
-    if (!replica.directoryId.empty()) text += fmt::format(", \"directoryId\": \"{}\"", replica.directoryId);
-    std::string endpoints;
+    JsonText::Members members{{"id", replica.replicaId}};
+    if (!replica.directoryId.empty()) members.emplace_back("directoryId", replica.directoryId);
+    std::vector<std::string> endpoints;
     if (const auto node = quorum.nodes.find(replica.replicaId); node != quorum.nodes.end())
-      for (const RaftVoterEndpoint& endpoint : node->second)
-        endpoints += fmt::format("{}\"{}\"", endpoints.empty() ? "" : ", ", textOf(endpoint));
-    if (!endpoints.empty()) text += ", \"endpoints\": [" + endpoints + "]";
-    text += "}";
+      for (const RaftVoterEndpoint& endpoint : node->second) endpoints.push_back(textOf(endpoint));
+    if (!endpoints.empty()) members.emplace_back("endpoints", JsonText::array(endpoints, kSpacing));
+    items.push_back(JsonText::object(members, kSpacing));
   }
-  return text + "]";
+  return JsonText::array(items, kSpacing).text();
 }
 
 std::string timeText(std::optional<std::int64_t> time, std::optional<std::int64_t> now, std::string_view fieldName) {
@@ -42,18 +42,18 @@ std::string timeText(std::optional<std::int64_t> time, std::optional<std::int64_
   if (!now) return std::to_string(*time);
   if (*time <= 0 || *time > *now)
     throw ToolError(
-        fmt::format("Error while computing relative time, possible drift in system clock.\n"
-                    "Current timestamp is {}, {} timestamp is {}",
-                    *now, fieldName, *time));
-  return fmt::format("{} ms ago", *now - *time);
+        formatted("Error while computing relative time, possible drift in system clock.\n"
+                  "Current timestamp is {}, {} timestamp is {}",
+                  *now, fieldName, *time));
+  return formatted("{} ms ago", *now - *time);
 }
 
 }  // namespace
 
 std::string textOf(const RaftVoterEndpoint& endpoint) {
   const bool isIpv6 = endpoint.host.find(':') != std::string::npos;
-  return fmt::format("{}://{}{}{}:{}", endpoint.listener, isIpv6 ? "[" : "", endpoint.host, isIpv6 ? "]" : "",
-                     endpoint.port);
+  return formatted("{}://{}{}{}:{}", endpoint.listener, isIpv6 ? "[" : "", endpoint.host, isIpv6 ? "]" : "",
+                   endpoint.port);
 }
 
 std::string statusText(const std::string& clusterId, const QuorumInfo& quorum) {
@@ -66,7 +66,7 @@ std::string statusText(const std::string& clusterId, const QuorumInfo& quorum) {
     lagMillis = 0;
   else if (leader.lastCaughtUpTimestamp && last.lastCaughtUpTimestamp)
     lagMillis = *leader.lastCaughtUpTimestamp - *last.lastCaughtUpTimestamp;
-  return fmt::format(
+  return formatted(
       "ClusterId:              {}\nLeaderId:               {}\nLeaderEpoch:            {}\n"
       "HighWatermark:          {}\nMaxFollowerLag:         {}\nMaxFollowerLagTimeMs:   {}\n"
       "CurrentVoters:          {}\nCurrentObservers:       {}\n",

@@ -1,12 +1,12 @@
 // klamm metadata-quorum: Kafka's MetadataQuorumCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <filesystem>
 
 #include "base/clock.h"
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/uuid.h"
 #include "common/client_config.h"
 #include "common/server_config.h"
@@ -76,7 +76,7 @@ struct Controller {
 Controller controllerOf(const PropertyMap& properties) {
   constexpr std::string_view hint = " Is this a valid controller configuration file?";
   const auto fail = [&](std::string_view problem) {
-    throw ToolError(fmt::format("{} configuration file.{}", problem, hint));
+    throw ToolError(formatted("{} configuration file.{}", problem, hint));
   };
   const config::BrokerConfig node = serverConfigOf(properties);
   if (!node.isSet("node.id") && !node.isSet("broker.id")) fail("node.id not found in");
@@ -97,13 +97,13 @@ void addController(Admin& admin, const Controller& controller, bool dryRun) {
   for (const RaftVoterEndpoint& endpoint : controller.endpoints)
     endpoints.append(endpoints.empty() ? "" : ", ").append(textOf(endpoint));
   if (!dryRun) admin.addRaftVoter(controller.id, controller.directoryId, controller.endpoints).get();
-  print(fmt::format("{} controller {} with directory id {} and endpoints: {}\n", dryRun ? "DRY RUN of adding" : "Added",
-                    controller.id, controller.directoryId, endpoints));
+  print(formatted("{} controller {} with directory id {} and endpoints: {}\n", dryRun ? "DRY RUN of adding" : "Added",
+                  controller.id, controller.directoryId, endpoints));
 }
 
 /// Explains how to finish removing a controller.
 std::string unregisterHint(std::int32_t id) {
-  return fmt::format(
+  return formatted(
       ". To unregister the controller from the cluster, run `kafka-cluster.sh unregister-controller --id {}`.", id);
 }
 
@@ -113,7 +113,7 @@ void removeController(Admin& admin, const Arguments& arguments) {
   const bool dryRun = arguments.has("dry-run");
   const bool unregister = arguments.has("unregister");
   const auto failedToRemove = [&](const KafkaException& error) {
-    return ToolError(fmt::format("Failed to remove KRaft voter {}: {}{}", id, reasonOf(error), unregisterHint(id)));
+    return ToolError(formatted("Failed to remove KRaft voter {}: {}{}", id, reasonOf(error), unregisterHint(id)));
   };
   try {
     if (!dryRun) admin.removeRaftVoter(id, directoryId).get();
@@ -124,22 +124,22 @@ void removeController(Admin& admin, const Arguments& arguments) {
     if (unregister) throw failedToRemove(error);
     throw;
   }
-  print(fmt::format("{} KRaft controller {} with directory id {}\n", dryRun ? "DRY RUN of removing" : "Removed", id,
-                    directoryId));
+  print(formatted("{} KRaft controller {} with directory id {}\n", dryRun ? "DRY RUN of removing" : "Removed", id,
+                  directoryId));
   if (!unregister) return;
   try {
     if (!dryRun) admin.unregisterController(id).get();
   } catch (const KafkaException& error) {
-    throw ToolError(fmt::format("Failed to unregister controller {}: {}{}", id, reasonOf(error), unregisterHint(id)));
+    throw ToolError(formatted("Failed to unregister controller {}: {}{}", id, reasonOf(error), unregisterHint(id)));
   }
-  print(fmt::format("{} KRaft controller {}\n", dryRun ? "DRY RUN of unregistering" : "Unregistered", id));
+  print(formatted("{} KRaft controller {}\n", dryRun ? "DRY RUN of unregistering" : "Unregistered", id));
 }
 
 void checkRemoval(const Arguments& arguments) {
   static_cast<void>(arguments.required("controller-id"));
   const std::string directoryId = arguments.required("controller-directory-id");
   const std::int32_t id = *arguments.int32("controller-id");
-  if (id < 0) throw ToolError(fmt::format("Invalid negative --controller-id: {}", id));
+  if (id < 0) throw ToolError(formatted("Invalid negative --controller-id: {}", id));
   if (!Uuid::parse(directoryId))
     throw ToolError("Failed to parse --controller-directory-id: '" + directoryId + "' is not 22 characters of base64");
 }

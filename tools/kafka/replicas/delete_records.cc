@@ -1,8 +1,8 @@
 // klamm delete-records: Kafka's DeleteRecordsCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/java_text.h"
 #include "common/lists.h"
@@ -32,7 +32,7 @@ int runDeleteRecords(const Arguments& arguments) {
   const FoundPartitions found = findPartitions(admin, keyList(partitions), std::nullopt);
   std::size_t failures = std::erase_if(partitions, [&](const auto& entry) {
     if (found.existing.contains(entry.first)) return false;
-    reportError(fmt::format("partition {} does not exist", printable(entry.first.toString())));
+    reportError(formatted("partition {} does not exist", printable(entry.first.toString())));
     return true;
   });
   print("Executing records delete operation\n");
@@ -41,18 +41,18 @@ int runDeleteRecords(const Arguments& arguments) {
   print("Records delete operation completed:\n");
   for (const auto& [partition, result] : results.values) {
     try {
-      print(fmt::format("partition: {}\tlow_watermark: {}\n", partition.toString(), result.get().lowWatermark));
+      print(formatted("partition: {}\tlow_watermark: {}\n", partition.toString(), result.get().lowWatermark));
     } catch (const KafkaException& error) {
       ++failures;
-      print(fmt::format("partition: {}\terror: {}: {}\n", partition.toString(), javaClassOf(error.error().code()),
-                        printable(error.what())));
+      print(formatted("partition: {}\terror: {}: {}\n", partition.toString(), javaClassOf(error.error().code()),
+                      printable(error.what())));
     }
   }
   if (failures > 0)
     throw ToolError(
-        fmt::format("The deletion failed in {} partition(s). After a timeout or an error of a replica, the "
-                    "records may be gone all the same",
-                    failures));
+        formatted("The deletion failed in {} partition(s). After a timeout or an error of a replica, the "
+                  "records may be gone all the same",
+                  failures));
   return 0;
 }
 

@@ -1,14 +1,13 @@
 #include "kafka/replicas/json.h"
 
-#include <fmt/format.h>
-
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "base/format.h"
 #include "common/java_text.h"
 #include "common/lists.h"
 #include "common/tools.h"
-#include "json/json.h"
+#include "json/json_text.h"
 
 namespace klamm::tools {
 namespace {
@@ -20,7 +19,7 @@ constexpr const char* kAnyLogDir = "any";
 void require(bool holds, const char* expected, const Json& value) {
   if (!holds)
     throw ToolError(
-        fmt::format("Expected {}, received {}", expected, value.is_number() ? value.dump() : value.type_name()));
+        formatted("Expected {}, received {}", expected, value.is_number() ? value.dump() : value.type_name()));
 }
 
 std::int32_t integerOf(const Json& value) {
@@ -43,7 +42,7 @@ std::string stringOf(const Json& value) {
 
 const Json& field(const Json& object, const char* name) {
   require(object.is_object(), "a JSON object", object);
-  if (!object.contains(name)) throw ToolError(fmt::format("No such field exists: `{}`", name));
+  if (!object.contains(name)) throw ToolError(formatted("No such field exists: `{}`", name));
   return object[name];
 }
 
@@ -63,7 +62,7 @@ void forEachEntry(const Json& array, Read read) {
     try {
       read(array[i]);
     } catch (const ToolError& error) {
-      throw ToolError(fmt::format("entry {}: {}", i + 1, error.what()));
+      throw ToolError(formatted("entry {}: {}", i + 1, error.what()));
     }
   }
 }
@@ -89,7 +88,7 @@ void rejectRepeatedKeys(const std::string& text) {
     if (event == Event::object_start) keys.emplace_back();
     if (event == Event::object_end) keys.pop_back();
     if (event == Event::key && !keys.back().insert(value.get<std::string>()).second)
-      throw ToolError(fmt::format("An object has the field {} twice", value.dump()));
+      throw ToolError(formatted("An object has the field {} twice", value.dump()));
     return event != Event::object_end;  // with a callback, keeping the objects of an array takes quadratic time
   });
 }
@@ -103,7 +102,7 @@ Json parseObject(const std::string& text) {
   } catch (const Json::exception& error) {
     std::string_view reason = error.what();  // "[json.exception.parse_error.101] parse error at ...; last read: ..."
     reason = reason.substr(0, reason.find("; last read"));
-    throw ToolError(fmt::format("The input string is not a valid JSON: {}", reason.substr(reason.find(' ') + 1)));
+    throw ToolError(formatted("The input string is not a valid JSON: {}", reason.substr(reason.find(' ') + 1)));
   }
 }
 
@@ -114,7 +113,7 @@ Json parseVersioned(const std::string& text, const char* list) {
     require(root["version"].is_number(), "a number as the version", root["version"]);
     throw ToolError("Not supported version field value " + root["version"].dump());
   }
-  if (!root.contains(list)) throw ToolError(fmt::format("Missing {} field", list));
+  if (!root.contains(list)) throw ToolError(formatted("Missing {} field", list));
   return std::move(root[list]);
 }
 
@@ -126,21 +125,23 @@ void addEntry(ReassignmentPlan& plan, const Json& entry) {
   const auto paths = listOf(entry["log_dirs"], stringOf);
   if (paths.size() != replicas.size())
     throw ToolError(
-        fmt::format("Size of replicas list [{}] is different from size of log dirs list [{}] for partition {}",
-                    joinList(replicas, ", "), joinList(paths, ", "), partition.toString()));
+        formatted("Size of replicas list [{}] is different from size of log dirs list [{}] for partition {}",
+                  joinList(replicas, ", "), joinList(paths, ", "), partition.toString()));
   for (std::size_t i = 0; i < paths.size(); ++i)
     if (paths[i] != kAnyLogDir) plan.logDirs[{partition.topic, partition.partition, replicas[i]}] = paths[i];
 }
 
-std::string logDirJson(const std::string& path, const LogDirDescription& logDir, const std::set<std::string>& topics) {
-  std::vector<std::string> entries;
+JsonText logDirJson(const std::string& path, const LogDirDescription& logDir, const std::set<std::string>& topics) {
+  std::vector<JsonText> entries;
   for (const auto& [partition, replica] : logDir.replicaInfos) {
     if (!topics.empty() && !topics.contains(partition.topic)) continue;
-    entries.push_back(fmt::format(R"({{"partition":{},"size":{},"offsetLag":{},"isFuture":{}}})",
-                                  jsonString(partition.toString()), replica.size, replica.offsetLag, replica.isFuture));
+    entries.push_back(JsonText::object({{"partition", partition.toString()},
+                                        {"size", replica.size},
+                                        {"offsetLag", replica.offsetLag},
+                                        {"isFuture", replica.isFuture}}));
   }
-  return fmt::format(R"({{"partitions":[{}],"error":{},"logDir":{}}})", joinList(entries),
-                     logDir.error ? jsonString(javaClassOf(logDir.error.code())) : "null", jsonString(path));
+  const JsonText error = logDir.error ? JsonText(javaClassOf(logDir.error.code())) : nullptr;
+  return JsonText::object({{"partitions", JsonText::array(entries)}, {"error", error}, {"logDir", path}});
 }
 
 }  // namespace
@@ -172,18 +173,19 @@ ReassignmentPlan parsePlanJson(const std::string& text) {
 }
 
 std::string planJson(const ReassignmentPlan& plan) {
-  std::vector<std::string> entries;
+  std::vector<JsonText> entries;
   for (const auto& [partition, replicas] : plan.replicas) {
     std::vector<std::string> paths;
     for (const std::int32_t broker : replicas) {
       const auto found = plan.logDirs.find({partition.topic, partition.partition, broker});
-      paths.push_back(jsonString(found == plan.logDirs.end() ? kAnyLogDir : found->second));
+      paths.push_back(found == plan.logDirs.end() ? kAnyLogDir : found->second);
     }
-    entries.push_back(fmt::format(R"({{"topic":{},"partition":{},"replicas":[{}],"log_dirs":[{}]}})",
-                                  jsonString(partition.topic), partition.partition, joinList(replicas),
-                                  joinList(paths)));
+    entries.push_back(JsonText::object({{"topic", partition.topic},
+                                        {"partition", partition.partition},
+                                        {"replicas", JsonText::array(replicas)},
+                                        {"log_dirs", JsonText::array(paths)}}));
   }
-  return fmt::format(R"({{"version":1,"partitions":[{}]}})", joinList(entries));
+  return JsonText::object({{"version", 1}, {"partitions", JsonText::array(entries)}}).text();
 }
 
 std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text) {
@@ -196,13 +198,13 @@ std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& te
 }
 
 std::string logDirsJson(const LogDirsByBroker& brokers, const std::set<std::string>& topics) {
-  std::vector<std::string> entries;
+  std::vector<JsonText> entries;
   for (const auto& [broker, logDirs] : brokers) {
-    std::vector<std::string> described;
+    std::vector<JsonText> described;
     for (const auto& [path, logDir] : logDirs) described.push_back(logDirJson(path, logDir, topics));
-    entries.push_back(fmt::format(R"({{"broker":{},"logDirs":[{}]}})", broker, joinList(described)));
+    entries.push_back(JsonText::object({{"broker", broker}, {"logDirs", JsonText::array(described)}}));
   }
-  return fmt::format(R"({{"brokers":[{}],"version":1}})", joinList(entries));
+  return JsonText::object({{"brokers", JsonText::array(entries)}, {"version", 1}}).text();
 }
 
 }  // namespace klamm::tools

@@ -1,10 +1,10 @@
 // klamm leader-election: Kafka's LeaderElectionCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <cctype>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/java_text.h"
@@ -65,16 +65,16 @@ void report(ElectionType type, const std::map<TopicPartition, Error>& results) {
     else if (error.code() == ErrorCode::ElectionNotNeeded)
       unchanged.push_back(partition);
     else
-      failures.push_back(fmt::format("{}: {}: {}", partition.toString(), javaClassOf(error.code()),
-                                     printable(error.context().empty() ? error.message() : error.context())));
+      failures.push_back(formatted("{}: {}: {}", partition.toString(), javaClassOf(error.code()),
+                                   printable(error.context().empty() ? error.message() : error.context())));
   }
   if (!elected.empty())
-    print(fmt::format("Successfully completed leader election ({}) for partitions {}\n", electionName(type),
-                      joinList(elected, ", ")));
+    print(formatted("Successfully completed leader election ({}) for partitions {}\n", electionName(type),
+                    joinList(elected, ", ")));
   if (!unchanged.empty()) print("Valid replica already elected for partitions " + joinList(unchanged, ", ") + "\n");
   for (const std::string& failure : failures)
-    print(fmt::format("Error completing leader election ({}) for partition: {}\n", electionName(type), failure));
-  if (!failures.empty()) throw ToolError(fmt::format("{} replica(s) could not be elected", failures.size()));
+    print(formatted("Error completing leader election ({}) for partition: {}\n", electionName(type), failure));
+  if (!failures.empty()) throw ToolError(formatted("{} replica(s) could not be elected", failures.size()));
 }
 
 int runLeaderElection(const Arguments& arguments) {

@@ -1,11 +1,10 @@
 #include "kafka/replicas/plan.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <compare>
 #include <utility>
 
+#include "base/format.h"
 #include "common/lists.h"
 #include "common/tools.h"
 
@@ -144,8 +143,8 @@ Assignment proposeAssignment(const Assignment& current, const std::vector<Node>&
   Assignment proposed;
   for (const auto& [partition, replicas] : current) {
     if (replicas.size() > brokers.size())
-      throw ToolError(fmt::format("Partition {} has {} replicas, but --broker-list names only {} running broker{}.",
-                                  partition.toString(), replicas.size(), brokers.size(), pluralSuffix(brokers)));
+      throw ToolError(formatted("Partition {} has {} replicas, but --broker-list names only {} running broker{}.",
+                                partition.toString(), replicas.size(), brokers.size(), pluralSuffix(brokers)));
     proposed[partition] = placer.place(replicas.size());
   }
   return proposed;
@@ -161,7 +160,7 @@ ConfigChanges replicationThrottles(const ActiveReassignments& active, const Assi
     involved.insert(move.targets.begin(), move.targets.end());
     for (const std::int32_t id : involved) {
       auto& throttled = move.sources.contains(id) ? leaders : followers;
-      throttled[partition.topic].insert(fmt::format("{}:{}", partition.partition, id));
+      throttled[partition.topic].insert(formatted("{}:{}", partition.partition, id));
     }
     brokers.merge(involved);
   }

@@ -1,11 +1,10 @@
 #include "kafka/replicas/reassign.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <thread>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/styled_text.h"
@@ -27,7 +26,7 @@ ReassignmentPlan planOf(const Arguments& arguments) {
 Millis timeoutOf(const Arguments& arguments) { return Millis(arguments.int64("timeout").value_or(10'000)); }
 
 std::string replicaName(const TopicPartitionReplica& replica) {
-  return fmt::format("{}-{}-{}", replica.topic, replica.partition, replica.brokerId);
+  return formatted("{}-{}-{}", replica.topic, replica.partition, replica.brokerId);
 }
 
 /// Returns the replicas in the order in which Kafka's tool reports them.
@@ -99,8 +98,8 @@ void startPartitionMoves(Admin& admin, const Assignment& target, bool allowFacto
   for (const auto& [partition, replicas] : target) targets[partition] = NewPartitionReassignment{replicas};
   const auto failures = submit(admin, targets, {.allowReplicationFactorChange = allowFactorChange});
   if (!failures.empty()) throw ToolError("Error reassigning partition(s):\n" + joinList(failures, "\n"));
-  print(fmt::format("Successfully started partition reassignment{} for {}\n", pluralSuffix(targets),
-                    joinList(keyList(targets))));
+  print(formatted("Successfully started partition reassignment{} for {}\n", pluralSuffix(targets),
+                  joinList(keyList(targets))));
 }
 
 void cancelPartitionMoves(Admin& admin, const TopicPartitions& partitions) {
@@ -112,10 +111,10 @@ void cancelPartitionMoves(Admin& admin, const TopicPartitions& partitions) {
     return;
   }
   if (const auto failures = submit(admin, targets); !failures.empty())
-    throw ToolError(fmt::format("Error cancelling partition reassignment{} for:\n{}", pluralSuffix(failures),
-                                joinList(failures, "\n")));
-  print(fmt::format("Successfully cancelled partition reassignment{} for: {}\n", pluralSuffix(targets),
-                    joinList(keyList(targets))));
+    throw ToolError(formatted("Error cancelling partition reassignment{} for:\n{}", pluralSuffix(failures),
+                              joinList(failures, "\n")));
+  print(formatted("Successfully cancelled partition reassignment{} for: {}\n", pluralSuffix(targets),
+                  joinList(keyList(targets))));
 }
 
 /// Tries each move in `pending` and removes those that have started. Returns the replicas that their brokers have not
@@ -126,13 +125,13 @@ std::vector<std::string> tryLogDirMoves(Admin& admin, ReplicaLogDirs& pending) {
   for (const auto& replica : byBroker(pending)) {
     try {
       result.values.at(replica).get();
-      print(fmt::format("Successfully started moving log directory to {} for replica {}-{} with broker {} \n",
-                        pending.at(replica), replica.topic, replica.partition, replica.brokerId));
+      print(formatted("Successfully started moving log directory to {} for replica {}-{} with broker {} \n",
+                      pending.at(replica), replica.topic, replica.partition, replica.brokerId));
       pending.erase(replica);
     } catch (const ReplicaNotAvailableException&) {
       waiting.push_back(replicaName(replica));
     } catch (const KafkaException& error) {
-      throw ToolError(fmt::format("Failed to alter dir for {}: {}", replicaName(replica), printable(error.what())));
+      throw ToolError(formatted("Failed to alter dir for {}: {}", replicaName(replica), printable(error.what())));
     }
   }
   return waiting;
@@ -144,8 +143,8 @@ void startLogDirMoves(Admin& admin, ReplicaLogDirs pending, Millis timeout) {
     const auto waiting = tryLogDirMoves(admin, pending);
     if (waiting.empty()) return;
     if (std::chrono::duration_cast<Millis>(std::chrono::steady_clock::now() - start) >= timeout)
-      throw ToolError(fmt::format("Timed out before log directory move{} could be started for: {}",
-                                  pluralSuffix(waiting), joinList(waiting)));
+      throw ToolError(formatted("Timed out before log directory move{} could be started for: {}", pluralSuffix(waiting),
+                                joinList(waiting)));
     std::this_thread::sleep_for(kLogDirRetryInterval);
   }
 }
@@ -153,10 +152,10 @@ void startLogDirMoves(Admin& admin, ReplicaLogDirs pending, Millis timeout) {
 void clearThrottles(Admin& admin, const Assignment& target) {
   auto brokers = liveBrokers(admin);
   brokers.merge(brokersIn(target));
-  print(fmt::format("Clearing broker-level throttles on broker{} {}\n", pluralSuffix(brokers), joinList(brokers)));
+  print(formatted("Clearing broker-level throttles on broker{} {}\n", pluralSuffix(brokers), joinList(brokers)));
   admin.incrementalAlterConfigs(clearedThrottles(brokers)).all.get();
   const auto topics = topicsIn(target);
-  print(fmt::format("Clearing topic-level throttles on topic{} {}\n", pluralSuffix(topics), joinList(topics)));
+  print(formatted("Clearing topic-level throttles on topic{} {}\n", pluralSuffix(topics), joinList(topics)));
   admin.incrementalAlterConfigs(clearedThrottles(topics)).all.get();
 }
 
@@ -173,8 +172,8 @@ bool verifyPartitions(Admin& admin, const Assignment& target) {
     else if (current[partition] == replicas)
       print("Reassignment of partition " + name + " is completed.\n");
     else
-      print(fmt::format("There is no active reassignment of partition {}, but replica set is {} rather than {}.\n",
-                        name, joinList(current[partition]), joinList(replicas)));
+      print(formatted("There is no active reassignment of partition {}, but replica set is {} rather than {}.\n", name,
+                      joinList(current[partition]), joinList(replicas)));
   }
   return active.empty();
 }
@@ -202,19 +201,19 @@ std::set<std::int32_t> liveBrokers(Admin& admin) {
 
 std::string logDirStatus(const TopicPartitionReplica& replica, const ReplicaLogDirInfo& info,
                          const std::string& target) {
-  const std::string subject = fmt::format("Partition {}-{}", replica.topic, replica.partition);
+  const std::string subject = formatted("Partition {}-{}", replica.topic, replica.partition);
   if (!info.currentLogDir)
-    return fmt::format(
+    return formatted(
         "{} is not found in any live log dir on broker {}. There is likely an offline log directory on the broker.",
         subject, replica.brokerId);
   if (info.futureLogDir == target) return "Reassignment of replica " + replicaName(replica) + " is still in progress.";
   if (info.futureLogDir)
-    return fmt::format("{} on broker {} is being moved to log dir {} instead of {}.", subject, replica.brokerId,
-                       *info.futureLogDir, target);
+    return formatted("{} on broker {} is being moved to log dir {} instead of {}.", subject, replica.brokerId,
+                     *info.futureLogDir, target);
   if (info.currentLogDir == target)
     return "Reassignment of replica " + replicaName(replica) + " completed successfully.";
-  return fmt::format("{} on broker {} is not being moved from log dir {} to {}.", subject, replica.brokerId,
-                     *info.currentLogDir, target);
+  return formatted("{} on broker {} is not being moved from log dir {} to {}.", subject, replica.brokerId,
+                   *info.currentLogDir, target);
 }
 
 void generateReassignment(Admin& admin, const Arguments& arguments) {
@@ -246,7 +245,7 @@ void executeReassignment(Admin& admin, const Arguments& arguments) {
         "change the throttle by resubmitting the current reassignment.");
   const auto live = liveBrokers(admin);
   for (const std::int32_t broker : brokersIn(plan.replicas))
-    if (!live.contains(broker)) throw ToolError(fmt::format("Unknown broker id {}", broker));
+    if (!live.contains(broker)) throw ToolError(formatted("Unknown broker id {}", broker));
   const Assignment current = currentReplicas(admin, plan.replicas);
   print("Current partition replica assignment\n\n" + planJson(rollbackPlan(admin, current)) + "\n\n");
   print("Save this to use as the --reassignment-json-file option during rollback\n");
@@ -256,11 +255,11 @@ void executeReassignment(Admin& admin, const Arguments& arguments) {
         "removed.\n");
   if (rate >= 0) {
     admin.incrementalAlterConfigs(replicationThrottles(active, current, plan.replicas, rate)).all.get();
-    print(fmt::format("The inter-broker throttle limit was set to {} B/s\n", rate));
+    print(formatted("The inter-broker throttle limit was set to {} B/s\n", rate));
   }
   if (logDirRate >= 0) {
     admin.incrementalAlterConfigs(logDirThrottles(plan.logDirs, logDirRate)).all.get();
-    print(fmt::format("The replica-alter-dir throttle limit was set to {} B/s\n", logDirRate));
+    print(formatted("The replica-alter-dir throttle limit was set to {} B/s\n", logDirRate));
   }
   startPartitionMoves(admin, plan.replicas, !arguments.has("disallow-replication-factor-change"));
   startLogDirMoves(admin, plan.logDirs, timeout);

@@ -1,9 +1,8 @@
 // klamm reassign-partitions: Kafka's ReassignPartitionsCommand.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "kafka/replicas/reassign.h"
@@ -67,10 +66,10 @@ void checkReassignOptions(const Action& action, const Arguments& arguments) {
     throw UsageError("Please don't specify both --bootstrap-server and --bootstrap-controller");
   for (const std::string& option : splitList(action.required)) static_cast<void>(arguments.required(option));
   const auto allowed =
-      splitList(fmt::format("bootstrap-server,command-config,{},{},{}", action.name, action.required, action.optional));
+      splitList(formatted("bootstrap-server,command-config,{},{},{}", action.name, action.required, action.optional));
   for (const Option& option : kReassignPartitionsOptions) {
     if (arguments.has(option.name) && std::find(allowed.begin(), allowed.end(), option.name) == allowed.end())
-      throw UsageError(fmt::format(R"(Option "[{}]" can't be used with action "[{}]")", option.name, action.name));
+      throw UsageError(formatted(R"(Option "[{}]" can't be used with action "[{}]")", option.name, action.name));
   }
 }
 

@@ -1,11 +1,9 @@
 #include "kafka/storage/plan.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/tools.h"
 #include "kafka/features/levels.h"
@@ -47,9 +45,9 @@ std::int16_t planMetadataLevel(const Arguments& arguments, const FeatureLevels& 
   if (level != given.end()) {
     if (release) throw ToolError("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
     const protocol::MetadataVersion* version = protocol::findMetadataVersion(level->second);
-    if (version == nullptr) throw ToolError(fmt::format("No MetadataVersion with feature level {}", level->second));
+    if (version == nullptr) throw ToolError(formatted("No MetadataVersion with feature level {}", level->second));
     if (version->level > protocol::kLatestMetadataVersion.level)
-      throw ToolError(fmt::format("metadata.version {} is not yet stable.", version->name));
+      throw ToolError(formatted("metadata.version {} is not yet stable.", version->name));
     return version->level;
   }
   if (!release) return protocol::kLatestMetadataVersion.level;
@@ -67,7 +65,7 @@ void checkKRaftLevel(std::int16_t level, bool isDynamic) {
         "--initial-controllers, or --no-initial-controllers is used. For dynamic controllers support, try removing the "
         "--feature flag for kraft.version.");
   if (level != 0 && !isDynamic)
-    throw ToolError(fmt::format(
+    throw ToolError(formatted(
         "Cannot set kraft.version to {} unless controller.quorum.voters is empty and one of the flags --standalone, "
         "--initial-controllers, or --no-initial-controllers is used. For dynamic controllers support, try using one of "
         "--standalone, --initial-controllers, or --no-initial-controllers and removing controller.quorum.voters.",
@@ -77,7 +75,7 @@ void checkKRaftLevel(std::int16_t level, bool isDynamic) {
 std::string featureNames() {
   std::set<std::string_view> names;
   for (const protocol::Feature& feature : protocol::allFeatures()) names.insert(feature.name);
-  return fmt::format("{}", fmt::join(names, ", "));
+  return joinedWith(names, ", ");
 }
 
 }  // namespace
@@ -88,7 +86,7 @@ protocol::VotersRecord parseVoters(const std::string& text, const std::string& l
   for (const std::string& voterText : splitList(text)) {
     voters.voters.push_back(parseVoter(voterText, listener));
     const std::int32_t id = voters.voters.back().voterId;
-    if (!ids.insert(id).second) throw ToolError(fmt::format("Node id {} was specified more than once.", id));
+    if (!ids.insert(id).second) throw ToolError(formatted("Node id {} was specified more than once.", id));
   }
   if (voters.voters.empty()) throw ToolError("No voters given.");
   std::sort(voters.voters.begin(), voters.voters.end(),
@@ -125,7 +123,7 @@ QuorumPlan planQuorum(const Arguments& arguments, const config::BrokerConfig& no
     const RaftVoterEndpoint endpoint = controllerEndpoints(node).front();
     const std::string host = endpoint.host.find(':') == std::string::npos ? endpoint.host : "[" + endpoint.host + "]";
     plan.voters =
-        parseVoters(fmt::format("{}@{}:{}:{}", nodeId, host, endpoint.port, directory.toString()), endpoint.listener);
+        parseVoters(formatted("{}@{}:{}:{}", nodeId, host, endpoint.port, directory.toString()), endpoint.listener);
   }
   return plan;
 }
@@ -148,10 +146,10 @@ std::map<std::string, std::int16_t, std::less<>> planLevels(const Arguments& arg
   for (const protocol::Feature& feature : protocol::allFeatures()) {
     const std::int16_t level = levels.find(feature.name)->second;
     const protocol::FeatureLevel* found = feature.find(level);
-    if (found == nullptr) throw ToolError(fmt::format("No feature:{} with feature level {}", feature.name, level));
+    if (found == nullptr) throw ToolError(formatted("No feature:{} with feature level {}", feature.name, level));
     if (found->needs > metadata)
-      throw ToolError(fmt::format("{} could not be set to {} because it depends on metadata.version level {}",
-                                  feature.name, level, found->needs));
+      throw ToolError(formatted("{} could not be set to {} because it depends on metadata.version level {}",
+                                feature.name, level, found->needs));
   }
   return levels;
 }

@@ -1,11 +1,9 @@
 #include "kafka/storage/scram_users.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/tools.h"
@@ -31,8 +29,7 @@ PropertyMap parseScramFields(std::string_view text) {
       throw ToolError("No equals sign found in SCRAM component. A value cannot contain a comma.");
     const std::string_view key = field.substr(0, equals);
     if (std::find(std::begin(kScramKeys), std::end(kScramKeys), key) == std::end(kScramKeys))
-      throw ToolError(
-          fmt::format("Unknown SCRAM configurations. Use {}, without spaces.", fmt::join(kScramKeys, ", ")));
+      throw ToolError(formatted("Unknown SCRAM configurations. Use {}, without spaces.", joinedWith(kScramKeys, ", ")));
     std::string_view value = field.substr(equals + 1);
     if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"')) value = value.substr(1, value.size() - 2);
     fields[std::string(key)] = value;
@@ -51,9 +48,9 @@ std::int32_t iterationsIn(const PropertyMap& fields) {
   const auto iterations = parseDecimal<std::int32_t>(fields.at("iterations"));
   if (!iterations) throw ToolError("Failed to parse iterations count");
   if (*iterations < security::kMinScramIterations)
-    throw ToolError(fmt::format("The 'iterations' value must be >= {} for add-scram", security::kMinScramIterations));
+    throw ToolError(formatted("The 'iterations' value must be >= {} for add-scram", security::kMinScramIterations));
   if (*iterations > security::kMaxScramIterations)
-    throw ToolError(fmt::format("The 'iterations' value must be <= {} for add-scram", security::kMaxScramIterations));
+    throw ToolError(formatted("The 'iterations' value must be <= {} for add-scram", security::kMaxScramIterations));
   return *iterations;
 }
 

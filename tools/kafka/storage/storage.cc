@@ -1,11 +1,9 @@
 // klamm storage: Kafka's StorageTool.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <filesystem>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -75,14 +73,14 @@ void warnAboutTheBroker(const config::BrokerConfig& node) {
 std::string metadataText(const raft::InitialMetadata& metadata) {
   std::string records;
   for (const auto& [name, level] : raft::storedLevels(metadata))
-    records += fmt::format("{}ApiMessageAndVersion(FeatureLevelRecord(name='{}', featureLevel={}) at version 0)",
-                           records.empty() ? "" : ", ", name, level);
+    records += formatted("{}ApiMessageAndVersion(FeatureLevelRecord(name='{}', featureLevel={}) at version 0)",
+                         records.empty() ? "" : ", ", name, level);
   for (const auto& user : metadata.users)
-    records += fmt::format(
+    records += formatted(
         ", ApiMessageAndVersion(UserScramCredentialRecord(name='{}', mechanism={}, salt=[hidden], "
         "storedKey=[hidden], serverKey=[hidden], iterations={}) at version 0)",
         user.name, user.mechanism, user.iterations);
-  return fmt::format(
+  return formatted(
       "Bootstrap metadata: BootstrapMetadata(records=[{}], metadataVersionLevel={}, source=format command)\n", records,
       metadata.levels.find(protocol::kMetadataVersionFeature)->second);
 }
@@ -93,7 +91,7 @@ void format(const Arguments& arguments) {
   for (const std::string_view option : quorums)
     for (const std::string_view other : quorums)
       if (option < other && arguments.has(option) && arguments.has(other))
-        throw UsageError(fmt::format("argument --{}: not allowed with argument --{}", other, option));
+        throw UsageError(formatted("argument --{}: not allowed with argument --{}", other, option));
   const config::BrokerConfig node = readNode(arguments);
   warnAboutTheBroker(node);
   const std::int32_t nodeId = orThrow(config::nodeIdOf(node));
@@ -135,7 +133,7 @@ void format(const Arguments& arguments) {
             directoryFormat.owner.directoryId = voter.voterDirectoryId;
           }
     }
-    print(fmt::format("Formatting {} {} with metadata.version {}.\n", kind, path, release));
+    print(formatted("Formatting {} {} with metadata.version {}.\n", kind, path, release));
     const Status done = raft::formatDirectory(log::systemDisk(), path, directoryFormat, systemClock().wallMillis());
     if (!done) throw ToolError("Error while writing meta.properties file " + path + ": " + done.error().context());
   }
@@ -170,12 +168,12 @@ int info(const Arguments& arguments) {
   }
   const auto list = [](std::string_view singular, std::string_view plural, const std::vector<std::string>& lines) {
     if (lines.empty()) return;
-    print(fmt::format("{}\n  {}\n\n", lines.size() == 1 ? singular : plural, fmt::join(lines, "\n  ")));
+    print(formatted("{}\n  {}\n\n", lines.size() == 1 ? singular : plural, joinedWith(lines, "\n  ")));
   };
   list("Found log directory:", "Found log directories:", found);
   if (first)
-    print(fmt::format("Found metadata: {{cluster.id={}, directory.id={}, node.id={}, version=1}}\n\n", first->clusterId,
-                      first->directoryId.toString(), first->nodeId));
+    print(formatted("Found metadata: {{cluster.id={}, directory.id={}, node.id={}, version=1}}\n\n", first->clusterId,
+                    first->directoryId.toString(), first->nodeId));
   list("Found problem:", "Found problems:", problems);
   return problems.empty() ? 0 : 1;
 }

@@ -1,12 +1,12 @@
 #include "kafka/stored_records/coordinator_json.h"
 
-#include <fmt/format.h>
 #include <klamm/exceptions.h>
 
 #include <algorithm>
 #include <iterator>
 
 #include "base/text.h"
+#include "json/json_text.h"
 #include "kafka/stored_records/message.h"
 #include "protocol/stored_record.h"
 
@@ -85,13 +85,16 @@ std::string coordinatorJson(CoordinatorRecords shown, std::optional<BytesView> k
   const auto* keyInfo = findRecord(range.log, MessageKind::CoordinatorKey, type);
   const auto* valueInfo = findRecord(range.log, MessageKind::CoordinatorValue, type);
   if (keyInfo == nullptr || valueInfo == nullptr) return {};
-  std::string text =
-      fmt::format(R"({{"key":{{"type":{},"data":{}}},"value":)", type, fields(*keyInfo, *key, /*version=*/0));
-  if (!value) return text + "null}";
-  const std::int16_t version = need(protocol::storedPrefix(*value));
-  std::string data = fields(*valueInfo, *value, version);
-  if (shown == CoordinatorRecords::Transactions) nameTransactionState(data);
-  return text + fmt::format(R"({{"version":{},"data":{}}}}})", version, data);
+  const JsonText keyJson =
+      JsonText::object({{"type", type}, {"data", JsonText::verbatim(fields(*keyInfo, *key, /*version=*/0))}});
+  JsonText valueJson;
+  if (value) {
+    const std::int16_t version = need(protocol::storedPrefix(*value));
+    std::string data = fields(*valueInfo, *value, version);
+    if (shown == CoordinatorRecords::Transactions) nameTransactionState(data);
+    valueJson = JsonText::object({{"version", version}, {"data", JsonText::verbatim(std::move(data))}});
+  }
+  return JsonText::object({{"key", keyJson}, {"value", valueJson}}).text();
 }
 
 }  // namespace klamm::tools

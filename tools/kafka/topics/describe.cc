@@ -1,11 +1,9 @@
 #include "kafka/topics/describe.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <optional>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::tools {
@@ -94,8 +92,8 @@ void printTopics(Admin& admin, const Arguments& arguments, const std::map<std::s
     const std::string overrides = overridesText(entries);
     if (!filters.selectsPartitions() && !(filters.overrides && overrides.empty())) {
       const std::size_t factor = topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size();
-      out.write(fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
-                            topic.topicId, topic.partitions.size(), factor, overrides));
+      out.write(formatted("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
+                          topic.topicId, topic.partitions.size(), factor, overrides));
     }
     const std::int32_t minIsr = minIsrOf(entries);
     for (const TopicPartitionInfo& partition : topic.partitions) {
@@ -112,13 +110,13 @@ void printTopics(Admin& admin, const Arguments& arguments, const std::map<std::s
 std::string partitionLine(const std::string& topic, const TopicPartitionInfo& partition,
                           const PartitionReassignment* reassignment) {
   std::string line =
-      fmt::format("Topic: {}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}\tElr: {}\tLastKnownElr: {}", topic,
-                  partition.partition,
-                  partition.leader && !partition.leader->isEmpty() ? std::to_string(partition.leader->id) : "none",
-                  ids(partition.replicas), ids(partition.isr), idList(partition.elr), idList(partition.lastKnownElr));
+      formatted("Topic: {}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}\tElr: {}\tLastKnownElr: {}", topic,
+                partition.partition,
+                partition.leader && !partition.leader->isEmpty() ? std::to_string(partition.leader->id) : "none",
+                ids(partition.replicas), ids(partition.isr), idList(partition.elr), idList(partition.lastKnownElr));
   if (reassignment != nullptr) {
-    line += fmt::format("\tAdding Replicas: {}\tRemoving Replicas: {}", fmt::join(reassignment->addingReplicas, ","),
-                        fmt::join(reassignment->removingReplicas, ","));
+    line += formatted("\tAdding Replicas: {}\tRemoving Replicas: {}", joinedWith(reassignment->addingReplicas, ","),
+                      joinedWith(reassignment->removingReplicas, ","));
   }
   return line;
 }

@@ -1,11 +1,11 @@
 // klamm get-offsets: Kafka's GetOffsetShell.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <limits>
 #include <memory>
 
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/name_pattern.h"
@@ -45,10 +45,10 @@ OffsetSpec parseTime(const std::string& text) {
   std::vector<std::string> choices;
   for (const auto& [name, spec] : kTimes) {
     if (text == name) return spec;
-    choices.push_back(fmt::format("{} or {}", spec.timestamp, name));
+    choices.push_back(formatted("{} or {}", spec.timestamp, name));
   }
-  throw UsageError(fmt::format("Malformed time argument {}. Please use {}, or a specified long format timestamp", text,
-                               joinList(choices, " / ")));
+  throw UsageError(formatted("Malformed time argument {}. Please use {}, or a specified long format timestamp", text,
+                             joinList(choices, " / ")));
 }
 
 /// Selects the partitions from `first` to `last`, both included, of the matching topics.
@@ -126,10 +126,10 @@ int runGetOffsets(const Arguments& arguments) {
   for (const auto& [partition, listed] : result.values) {
     try {
       if (const std::int64_t offset = listed.get().offset; offset != -1)
-        lines[partition.toString()] = fmt::format("{}:{}:{}\n", partition.topic, partition.partition, offset);
+        lines[partition.toString()] = formatted("{}:{}:{}\n", partition.topic, partition.partition, offset);
     } catch (const KafkaException& error) {
-      say(fmt::format("Skip getting offsets for topic-partition {} due to error: {}", partition.toString(),
-                      printable(error.what())));
+      say(formatted("Skip getting offsets for topic-partition {} due to error: {}", partition.toString(),
+                    printable(error.what())));
       exitCode = 1;
     }
   }

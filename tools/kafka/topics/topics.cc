@@ -1,11 +1,10 @@
 // klamm topics: Kafka's TopicCommand.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/name_pattern.h"
@@ -110,7 +109,7 @@ std::vector<std::vector<std::int32_t>> parseAssignment(const std::string& text) 
     auto& replicas = assignment.back();
     if (!broker) throw topicError("The replica assignment '" + text + "' is not of the form 1:2,2:3");
     if (std::find(replicas.begin(), replicas.end(), *broker) != replicas.end())
-      throw topicError(fmt::format("Partition replica lists may not contain duplicate entries: {}", *broker));
+      throw topicError(formatted("Partition replica lists may not contain duplicate entries: {}", *broker));
     replicas.push_back(*broker);
     if (end == std::string_view::npos) break;
     if (rest[end] == ',') assignment.emplace_back();
@@ -118,8 +117,8 @@ std::vector<std::vector<std::int32_t>> parseAssignment(const std::string& text) 
   }
   for (const auto& replicas : assignment)
     if (replicas.size() != assignment.front().size())
-      throw topicError(fmt::format("Partition {} has different replication factor: [{}]", &replicas - assignment.data(),
-                                   fmt::join(replicas, ", ")));
+      throw topicError(formatted("Partition {} has different replication factor: [{}]", &replicas - assignment.data(),
+                                 joinedWith(replicas, ", ")));
   return assignment;
 }
 
@@ -139,14 +138,14 @@ std::map<std::string, std::string> parseConfigs(const std::vector<std::string>& 
 std::vector<std::string> matchingTopics(Admin& admin, const Arguments& arguments) {
   const auto pattern = arguments.text("topic");
   const NamePattern regex(topicPattern(pattern.value_or(".*")));
-  if (!regex.error().empty()) throw topicError(fmt::format("{} is an invalid regex: {}", *pattern, regex.error()));
+  if (!regex.error().empty()) throw topicError(formatted("{} is an invalid regex: {}", *pattern, regex.error()));
   std::vector<std::string> names;
   const std::vector<std::string> entries = topicEntries(pattern.value_or(""));
   const bool changesThem = arguments.has("delete") || arguments.has("alter");
   for (const auto& [name, listing] : admin.listTopics({.listInternal = !arguments.has("exclude-internal")}).get()) {
     if (!regex.matches(name)) continue;
     if (changesThem && listing.isInternal && std::ranges::count(entries, name) == 0)
-      say(fmt::format("The internal topic {} stays as it is, because only a pattern names it.", name));
+      say(formatted("The internal topic {} stays as it is, because only a pattern names it.", name));
     else
       names.push_back(name);
   }
@@ -175,7 +174,7 @@ void create(Admin& admin, const Arguments& arguments) {
   const std::string name = topic.name;
   try {
     admin.createTopics({std::move(topic)}).all.get();
-    print(fmt::format("Created topic {}.\n", name));
+    print(formatted("Created topic {}.\n", name));
   } catch (const TopicExistsException&) {
     if (!arguments.has("if-not-exists")) throw;
   }

@@ -1,11 +1,11 @@
 // klamm transactions: Kafka's TransactionsCommand.
 
-#include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/styled_text.h"
@@ -55,7 +55,7 @@ std::int64_t millisSince(std::int64_t timestamp) {
 
 template <class... Cells>
 TableRow rowOf(const Cells&... cells) {
-  return {fmt::to_string(cells)...};
+  return {formatted("{}", cells)...};
 }
 
 std::string orNone(std::optional<std::int64_t> number) { return number ? std::to_string(*number) : "None"; }
@@ -66,7 +66,7 @@ auto attempt(const std::string& action, Function call) {
   try {
     return call();
   } catch (const KafkaException& error) {
-    throw ToolError(fmt::format("Failed to {}: {}", action, printable(error.what())));
+    throw ToolError(formatted("Failed to {}: {}", action, printable(error.what())));
   }
 }
 
@@ -74,7 +74,7 @@ template <class Integer>
 Integer requiredInteger(const Arguments& arguments, std::string_view option) {
   const std::string text = arguments.required(option);
   if (const auto number = parseDecimal<Integer>(text)) return *number;
-  throw UsageError(fmt::format("--{} must be a {}-bit integer, not '{}'", option, 8 * sizeof(Integer), text));
+  throw UsageError(formatted("--{} must be a {}-bit integer, not '{}'", option, 8 * sizeof(Integer), text));
 }
 
 TopicPartition requiredPartition(const Arguments& arguments) {
@@ -83,8 +83,8 @@ TopicPartition requiredPartition(const Arguments& arguments) {
 
 std::vector<ProducerState> producersOf(Admin& admin, const TopicPartition& partition,
                                        std::optional<std::int32_t> broker) {
-  const std::string source = broker ? fmt::format("broker {}", *broker) : "leader";
-  return attempt(fmt::format("describe producers for partition {} on {}", partition.toString(), source),
+  const std::string source = broker ? formatted("broker {}", *broker) : "leader";
+  return attempt(formatted("describe producers for partition {} on {}", partition.toString(), source),
                  [&] { return admin.describeProducers({partition}, {.nodeId = broker}).values.at(partition).get(); });
 }
 
@@ -99,7 +99,7 @@ void printTransactions(Admin& admin, const Arguments& arguments) {
 
 void printTransaction(Admin& admin, const Arguments& arguments) {
   const std::string id = arguments.required("transactional-id");
-  const auto found = attempt(fmt::format("describe transaction state of transactional-id `{}`", id),
+  const auto found = attempt(formatted("describe transaction state of transactional-id `{}`", id),
                              [&] { return admin.describeTransactions({id}).values.at(id).get(); });
   const std::string duration = found.startTimestamp ? std::to_string(millisSince(*found.startTimestamp)) : "None";
   const TableRow header{"CoordinatorId",
@@ -138,8 +138,8 @@ AbortTransactionSpec transactionToAbort(Admin& admin, const Arguments& arguments
                 .producerEpoch = producer.producerEpoch,
                 .coordinatorEpoch = producer.coordinatorEpoch.value_or(0)};
     }
-    throw ToolError(fmt::format("Could not find any open transactions starting at offset {} on partition {}", *start,
-                                partition.toString()));
+    throw ToolError(formatted("Could not find any open transactions starting at offset {} on partition {}", *start,
+                              partition.toString()));
   }
   const auto producerId = arguments.int64("producer-id");
   if (!producerId)
@@ -153,7 +153,7 @@ AbortTransactionSpec transactionToAbort(Admin& admin, const Arguments& arguments
 
 void abortOnPartition(Admin& admin, const Arguments& arguments) {
   const AbortTransactionSpec spec = transactionToAbort(admin, arguments);
-  attempt(fmt::format("abort transaction of producer {} on {}", spec.producerId, spec.partition.toString()),
+  attempt(formatted("abort transaction of producer {} on {}", spec.producerId, spec.partition.toString()),
           [&] { admin.abortTransaction(spec).get(); });
 }
 
@@ -178,7 +178,7 @@ void printHanging(Admin& admin, const Arguments& arguments) {
 
 void forceTerminate(Admin& admin, const Arguments& arguments) {
   const std::string id = arguments.required("transactionalId");
-  attempt(fmt::format("force terminate transactionalId `{}`", id), [&] { admin.forceTerminateTransaction(id).get(); });
+  attempt(formatted("force terminate transactionalId `{}`", id), [&] { admin.forceTerminateTransaction(id).get(); });
 }
 
 int runTransactions(const Arguments& arguments) {

@@ -19,13 +19,13 @@ using ParseResult = Result<std::shared_ptr<const ParsedSchema>>;
 /// A comparison reports at most this many changes.
 inline constexpr std::size_t kMaxIncompatibilities = 20;
 
-[[nodiscard]] inline tl::unexpected<Error> invalidSchema(std::string message) {
+[[nodiscard]] inline std::unexpected<Error> invalidSchema(std::string message) {
   return fail(ErrorCode::IllegalArgument, std::move(message));
 }
-[[nodiscard]] inline tl::unexpected<Error> invalidValue(std::string message) {
+[[nodiscard]] inline std::unexpected<Error> invalidValue(std::string message) {
   return fail(ErrorCode::SerializationFailed, std::move(message));
 }
-[[nodiscard]] inline tl::unexpected<Error> jsonTooLong(std::size_t maxBytes) {
+[[nodiscard]] inline std::unexpected<Error> jsonTooLong(std::size_t maxBytes) {
   return invalidValue("the value's JSON is longer than " + std::to_string(maxBytes) + " bytes");
 }
 

@@ -2,10 +2,10 @@
 
 #include "schemas/formats/json_schema.h"
 
-#include <fmt/format.h>
-
 #include <map>
 
+#include "base/format.h"
+#include "base/read_text.h"
 #include "serdes/json_number.h"
 
 namespace klamm::formats {
@@ -49,7 +49,7 @@ class JsonFormat final : public SingleTypeSchema {
   [[nodiscard]] Result<std::string> toJson(BytesView payload, const MessagePath& /*message*/,
                                            std::size_t maxBytes) const override {
     // Removing the white space first keeps every spelling, and bounds the parser's memory.
-    const std::string_view json = asText(payload);
+    const std::string_view json = withoutByteOrderMark(asText(payload));
     std::string line;
     bool inString = false;
     for (std::size_t i = 0; i < json.size(); ++i) {
@@ -63,8 +63,7 @@ class JsonFormat final : public SingleTypeSchema {
       if (c == '\0') return invalidValue("invalid JSON: it has a zero byte");
       if (line.size() > maxBytes) return jsonTooLong(maxBytes);
     }
-    KLAMM_TRY(parseValue(json));
-    if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);  // a byte order mark
+    KLAMM_TRY(parseValue(asText(payload)));  // the parser skips one byte order mark itself
     return line;
   }
 
@@ -85,7 +84,7 @@ class JsonFormat final : public SingleTypeSchema {
 ParseResult parseJsonSchema(const serdes::SchemaSource& source) {
   auto schema = std::make_shared<JsonFormat>();
   if (const Status loaded = schema->load(source); !loaded)
-    return invalidSchema(fmt::format("invalid JSON schema: {}", loaded.error().context()));
+    return invalidSchema(formatted("invalid JSON schema: {}", loaded.error().context()));
   return schema;
 }
 

@@ -7,13 +7,13 @@
 // Confluent documents two exceptions: a newly required property may have a default, and the reader's "oneOf" may gain
 // alternatives even if they overlap.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
 #include <set>
 #include <span>
 
+#include "base/float_text.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "schemas/formats/json_schema_facts.h"
 
@@ -101,7 +101,7 @@ Limit limitOf(const Shape& shape, const LimitKind& kind) {
 std::string limitText(Limit limit, const LimitKind& kind) {
   if (limit == kUnbounded) return "none";
   const long double value = kind.sign * limit.first + 0.0L;
-  return (isExactInteger(value) ? fmt::format("{:.0f}", value) : fmt::format("{}", static_cast<double>(value))) +
+  return (isExactInteger(value) ? formatted("{:.0f}", value) : shortestText(static_cast<double>(value))) +
          (limit.second ? "" : " (exclusive)");
 }
 
@@ -118,7 +118,7 @@ Node itemAt(Node schema, std::size_t index) {
 }
 
 std::string undecided(std::string_view construct) {
-  return fmt::format("cannot judge {}; to register the schema anyway, set the compatibility level to NONE", construct);
+  return formatted("cannot judge {}; to register the schema anyway, set the compatibility level to NONE", construct);
 }
 
 class JsonComparison : private SchemaFacts {
@@ -139,7 +139,7 @@ class JsonComparison : private SchemaFacts {
     ++failures_;
     countWork(4, path_.size() + change.size());
     if (trials_ > 0 || problems_.size() == kMaxIncompatibilities) return;
-    std::string problem = fmt::format("{}: {}", path_, change);
+    std::string problem = formatted("{}: {}", path_, change);
     if (std::find(problems_.begin(), problems_.end(), problem) == problems_.end())
       problems_.push_back(std::move(problem));
   }
@@ -200,9 +200,8 @@ class JsonComparison : private SchemaFacts {
   bool checkTypes(Node reader, unsigned written) {
     const unsigned read = typesOf(reader);
     if ((written & ~read) == 0) return true;
-    report(read == 0
-               ? "the writer allows a value here, but the reader allows none"
-               : fmt::format("the writer allows {}, but the reader only {}", typeNames(written), typeNames(read)));
+    report(read == 0 ? "the writer allows a value here, but the reader allows none"
+                     : formatted("the writer allows {}, but the reader only {}", typeNames(written), typeNames(read)));
     return false;
   }
 
@@ -252,8 +251,8 @@ class JsonComparison : private SchemaFacts {
       nearest = candidate;
       fewest = count;
     }
-    report(fmt::format("no alternative of the reader's \"{}\" accepts the writer's {}", choice.key,
-                       typeNames(shape.types)));
+    report(
+        formatted("no alternative of the reader's \"{}\" accepts the writer's {}", choice.key, typeNames(shape.types)));
     if (nearest && trials_ == 0) check(nearest, shape);
   }
 
@@ -262,14 +261,14 @@ class JsonComparison : private SchemaFacts {
       if (!allowed) continue;
       const auto require = [&](const JsonTree& value) {
         if (allowed->key == "enum" ? !lists(allowed, value) : canonicalText(*allowed) != canonicalText(value))
-          report(fmt::format("the writer allows {}, but the reader's \"{}\" does not", excerptOf(value), allowed->key));
+          report(formatted("the writer allows {}, but the reader's \"{}\" does not", excerptOf(value), allowed->key));
       };
       if (shape.value)
         require(*shape.value);
       else if (shape.types == kNull)
         require({.text = "null"});
       else
-        report(fmt::format("only the reader restricts the values with \"{}\"", allowed->key));
+        report(formatted("only the reader restricts the values with \"{}\"", allowed->key));
     }
   }
 
@@ -278,8 +277,8 @@ class JsonComparison : private SchemaFacts {
       if ((kind.types & shape.types) == 0) continue;
       const Limit read = limitOf(reader, kind);
       if (const Limit written = limitOf(shape, kind); read < written)
-        report(fmt::format("\"{}\" is {} for the writer, but {} for the reader", kind.keyword, limitText(written, kind),
-                           limitText(read, kind)));
+        report(formatted("\"{}\" is {} for the writer, but {} for the reader", kind.keyword, limitText(written, kind),
+                         limitText(read, kind)));
     }
     Node factor = memberOf(reader, "multipleOf");
     if (!factor || (shape.types & kNumber) == 0) return;
@@ -290,7 +289,7 @@ class JsonComparison : private SchemaFacts {
     if (shape.types == kInteger && isMultiple(1)) return;
     for (Node written : shape.value ? Nodes{shape.value} : shape.all("multipleOf"))
       if (isMultiple(exactNumber(written))) return;
-    report(fmt::format("only the reader requires a multiple of {}", factor->text));
+    report(formatted("only the reader requires a multiple of {}", factor->text));
   }
 
   void checkPattern(Node pattern, const Shape& shape) {
@@ -303,7 +302,7 @@ class JsonComparison : private SchemaFacts {
       reportUndecided(R"(a change of "pattern")");
       return;
     }
-    report(fmt::format("only the reader requires the pattern {}", canonicalText(*pattern)));
+    report(formatted("only the reader requires the pattern {}", canonicalText(*pattern)));
   }
 
   void checkArray(Node reader, const Shape& shape) {
@@ -318,7 +317,7 @@ class JsonComparison : private SchemaFacts {
       countWork(shape.parts.size());
       for (Node part : shape.parts)
         if (Node item = itemAt(part, i)) written.push_back(item);
-      compare(count == 0 ? "/items" : fmt::format("/items/{}", i), itemAt(reader, i), written);
+      compare(count == 0 ? "/items" : formatted("/items/{}", i), itemAt(reader, i), written);
     }
   }
 
@@ -344,7 +343,7 @@ class JsonComparison : private SchemaFacts {
       countWork(1, name.text.size());
       if (!memberOf(memberOf(properties, name.text), "default") &&
           std::none_of(required.begin(), required.end(), [&](Node list) { return lists(list, name); }))
-        report(fmt::format("only the reader requires property '{}', and it has no default", name.text));
+        report(formatted("only the reader requires property '{}', and it has no default", name.text));
     }
     for (const JsonTree& property : itemsOf(properties)) checkProperty(reader, shape, property.key);
     for (Node written : shape.all("properties"))
@@ -378,13 +377,12 @@ class JsonComparison : private SchemaFacts {
       if (!isFalse(read) && !std::all_of(written.begin(), written.end(), isTrue))
         comparison();
       else if (!passes(comparison))
-        report(
-            isFalse(read)
-                ? fmt::format("the writer allows property '{}', but the reader's closed content model does not", name)
-                : fmt::format(
-                      "the reader adds property '{}', which can have any value in the writer's open content model "
-                      "(\"additionalProperties\" is not false)",
-                      name));
+        report(isFalse(read)
+                   ? formatted("the writer allows property '{}', but the reader's closed content model does not", name)
+                   : formatted(
+                         "the reader adds property '{}', which can have any value in the writer's open content model "
+                         "(\"additionalProperties\" is not false)",
+                         name));
     }
   }
 
@@ -405,7 +403,7 @@ class JsonComparison : private SchemaFacts {
       for (Node list : patterns)
         for (const JsonTree& written : list->items)
           if (!passes([&] { compare("", &read, {&written}); }))
-            reportUndecided(fmt::format("whether the patterns '{}' and '{}' overlap", read.key, written.key));
+            reportUndecided(formatted("whether the patterns '{}' and '{}' overlap", read.key, written.key));
     }
   }
 
@@ -425,7 +423,7 @@ class JsonComparison : private SchemaFacts {
     }
     for (const JsonTree& name : read.items)
       if (names.empty() || !lists(names[0], name))
-        report(fmt::format("only the reader requires property '{}' together with '{}'", name.text, read.key));
+        report(formatted("only the reader requires property '{}' together with '{}'", name.text, read.key));
   }
 
   /// Requires the writer to have the same keywords, if the reader has the first.
@@ -439,7 +437,7 @@ class JsonComparison : private SchemaFacts {
       };
       if (std::all_of(keywords.begin(), keywords.end(), isUnchanged)) return;
     }
-    reportUndecided(fmt::format("a change of \"{}\"", *keywords.begin()));
+    reportUndecided(formatted("a change of \"{}\"", *keywords.begin()));
   }
 
   void checkOthers(Node reader, const Shape& shape) {
@@ -451,7 +449,7 @@ class JsonComparison : private SchemaFacts {
     // The meaning of these depends on the rest of the schema, which has changed.
     for (const char* keyword : {"unevaluatedProperties", "unevaluatedItems", "$dynamicRef", "$recursiveRef"})
       if (Node value = memberOf(reader, keyword); value && !isTrue(value))
-        reportUndecided(fmt::format("a change to a schema with \"{}\"", keyword));
+        reportUndecided(formatted("a change to a schema with \"{}\"", keyword));
   }
 
   std::vector<std::string> problems_;

@@ -1,9 +1,10 @@
 #include "schemas/formats/json_schema_facts.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
+
+#include "base/float_text.h"
+#include "base/format.h"
 
 namespace klamm::formats {
 
@@ -19,7 +20,7 @@ Node SchemaFacts::targetOf(Node ref) const {
 }
 
 std::string SchemaFacts::canonicalText(const JsonTree& value) {
-  if (value.type == JsonType::Number && std::abs(value.number) < 0x1p53) return fmt::format("{}", value.number + 0.0);
+  if (value.type == JsonType::Number && std::abs(value.number) < 0x1p53) return shortestText(value.number + 0.0);
   std::string out;
   value.print(out);
   countWork(1 + value.items.size(), out.size());
@@ -40,7 +41,7 @@ bool SchemaFacts::matches(const std::string& pattern, const std::string& text) {
     known = patterns_.emplace(pattern, serdes::JsonPattern::compile(pattern, patternBudget_)).first;
   }
   const auto& compiled = known->second;
-  if (!compiled) throw Undecidable{fmt::format("the pattern '{}'", pattern)};
+  if (!compiled) throw Undecidable{formatted("the pattern '{}'", pattern)};
   countWork(1, pattern.size() + text.size() * compiled->cost());
   return compiled->isFoundIn(text);
 }

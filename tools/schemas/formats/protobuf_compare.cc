@@ -4,11 +4,10 @@
 // may be added and removed. A field's type may change only to one with the same encoding. The rules are stricter than
 // the encoding requires: the package and the message types must keep their names.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "schemas/formats/protobuf.h"
 
 namespace klamm::formats {
@@ -46,8 +45,8 @@ class ProtoComparison {
  public:
   std::vector<std::string> run(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
     if (reader.package() != writer.package())
-      return {fmt::format("package: it is '{}' for the writer, but '{}' for the reader", writer.package(),
-                          reader.package())};
+      return {
+          formatted("package: it is '{}' for the writer, but '{}' for the reader", writer.package(), reader.package())};
     for (const pb::Descriptor* written : messagesOf(writer)) {
       if (const pb::Descriptor* read = reader.pool()->FindMessageTypeByName(written->full_name()))
         enqueue(read, written);
@@ -65,7 +64,7 @@ class ProtoComparison {
   using Pair = std::pair<const pb::Descriptor*, const pb::Descriptor*>;
 
   void report(std::string_view path, std::string_view change) {
-    if (problems_.size() < kMaxIncompatibilities) problems_.push_back(fmt::format("{}: {}", path, change));
+    if (problems_.size() < kMaxIncompatibilities) problems_.push_back(formatted("{}: {}", path, change));
   }
 
   void enqueue(const pb::Descriptor* reader, const pb::Descriptor* writer) {
@@ -84,7 +83,7 @@ class ProtoComparison {
       if (!read && written->is_required()) report(written->full_name(), "the reader lacks this required field");
       const pb::OneofDescriptor* oneof = written->real_containing_oneof();
       if (!read && oneof && survives(*oneof, reader))
-        report(written->full_name(), fmt::format("the reader lacks this field of the oneof '{}'", oneof->name()));
+        report(written->full_name(), formatted("the reader lacks this field of the oneof '{}'", oneof->name()));
     }
     for (int i = 0; i < reader.real_oneof_decl_count(); ++i) checkExclusive(*reader.oneof_decl(i), writer);
   }
@@ -103,8 +102,8 @@ class ProtoComparison {
       if (!written) continue;
       if (previous && (!written->containing_oneof() || written->containing_oneof() != previous->containing_oneof())) {
         report(oneof.full_name(),
-               fmt::format("the writer can set both '{}' and '{}', but the reader's oneof keeps only one",
-                           previous->name(), written->name()));
+               formatted("the writer can set both '{}' and '{}', but the reader's oneof keeps only one",
+                         previous->name(), written->name()));
         return;
       }
       previous = written;
@@ -117,13 +116,13 @@ class ProtoComparison {
     const bool isRenamed =
         read && written && nameInPackage(*read) != nameInPackage(*written) && !(reader.is_map() && writer.is_map());
     if (familyOf(reader) != familyOf(writer) || isRenamed)
-      report(reader.full_name(), fmt::format("field {} is {} for the writer, but {} for the reader", reader.number(),
-                                             typeOf(writer), typeOf(reader)));
+      report(reader.full_name(), formatted("field {} is {} for the writer, but {} for the reader", reader.number(),
+                                           typeOf(writer), typeOf(reader)));
     else if (read)
       enqueue(read, written);
     else if (reader.is_packable() != writer.is_packable())
       report(reader.full_name(),
-             fmt::format("this numeric field is repeated only for the {}", reader.is_repeated() ? "reader" : "writer"));
+             formatted("this numeric field is repeated only for the {}", reader.is_repeated() ? "reader" : "writer"));
   }
 
   std::set<Pair> seen_;

@@ -1,4 +1,3 @@
-#include <fmt/format.h>
 #include <google/protobuf/unknown_field_set.h>
 #include <google/protobuf/util/json_util.h>
 
@@ -12,6 +11,7 @@
 #include "avro/decimal.h"
 #include "avro/logical.h"
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "json/json.h"
 #include "schemas/formats/protobuf_json.h"
@@ -19,7 +19,7 @@
 namespace klamm::formats {
 namespace {
 
-[[noreturn]] void refuse(std::string_view wanted) { throw BadField{fmt::format("expected {}", wanted)}; }
+[[noreturn]] void refuse(std::string_view wanted) { throw BadField{formatted("expected {}", wanted)}; }
 
 void putVarint(std::string& out, std::uint64_t value) {
   for (; value > 0x7f; value >>= 7) out += static_cast<char>(value | 0x80);
@@ -243,13 +243,13 @@ class ProtoEncoder {
           members[std::numeric_limits<int>::max()] = *bytes;
           continue;
         }
-        if (!field) throw BadField{fmt::format("{} has no such field", type.full_name())};
+        if (!field) throw BadField{formatted("{} has no such field", type.full_name())};
         if (item.type == JsonType::Null && (field->is_repeated() || !takesNull(*field))) continue;
         if (!members.emplace(field->number(), member(*field, item)).second) throw BadField{"the field appears twice"};
         if (const auto* oneof = field->containing_oneof(); oneof && !chosen.emplace(oneof->index(), item.key).second)
-          throw BadField{fmt::format("oneof '{}' already has '{}'", oneof->name(), chosen[oneof->index()])};
+          throw BadField{formatted("oneof '{}' already has '{}'", oneof->name(), chosen[oneof->index()])};
       } catch (BadField& bad) {
-        bad.path = fmt::format(".{}{}", item.key, bad.path);
+        bad.path = formatted(".{}{}", item.key, bad.path);
         throw;
       }
     }
@@ -258,11 +258,11 @@ class ProtoEncoder {
       const Field* field = type.FindFieldByNumber(number);
       const auto* oneof = field ? field->containing_oneof() : nullptr;
       if (members.contains(number) || (oneof && chosen.contains(oneof->index())))
-        throw BadField{fmt::format("field {} would replace a field that is given by name", number), ".@bytes"};
+        throw BadField{formatted("field {} would replace a field that is given by name", number), ".@bytes"};
     }
     for (const Field* field : fieldsOf(type))
       if (field->is_required() && !members.contains(field->number()))
-        throw BadField{"the required field is missing", fmt::format(".{}", field->name())};
+        throw BadField{"the required field is missing", formatted(".{}", field->name())};
     std::string out;
     for (const auto& [number, bytes] : members) out += bytes;
     return out;
@@ -294,7 +294,7 @@ class ProtoEncoder {
         else
           putField(out, field.number(), wireTypeOf(field), single(field, item));
       } catch (BadField& bad) {
-        bad.path = fmt::format(
+        bad.path = formatted(
             "[{}]{}", field.is_map() ? '"' + item.key + '"' : std::to_string(&item - json.items.data()), bad.path);
         throw;
       }

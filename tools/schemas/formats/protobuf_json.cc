@@ -1,6 +1,6 @@
 #include "schemas/formats/protobuf_json.h"
 
-#include <fmt/format.h>
+#include "base/format.h"
 
 namespace klamm::formats {
 
@@ -48,13 +48,13 @@ std::unique_ptr<pb::Message> newCompiledMessage(const pb::Descriptor& type) {
   return pb::DescriptorPool::generated_pool()->FindMessageTypeByName(name);
 }
 
-tl::unexpected<Error> BadField::in(const pb::Descriptor& root) const {
-  return invalidValue(fmt::format("{}{}: {}", root.name(), path, problem));
+std::unexpected<Error> BadField::in(const pb::Descriptor& root) const {
+  return invalidValue(formatted("{}{}: {}", root.name(), path, problem));
 }
 
 void checkMessageDepth(int depth) {
   constexpr int kMaxDepth = 100;  // as in Google's parsers
-  if (depth > kMaxDepth) throw BadField{fmt::format("messages nest more than {} levels deep", kMaxDepth)};
+  if (depth > kMaxDepth) throw BadField{formatted("messages nest more than {} levels deep", kMaxDepth)};
 }
 
 }  // namespace klamm::formats

@@ -32,7 +32,7 @@ struct BadField {
   std::string problem;
   std::string path = {};
 
-  [[nodiscard]] tl::unexpected<Error> in(const pb::Descriptor& root) const;
+  [[nodiscard]] std::unexpected<Error> in(const pb::Descriptor& root) const;
 };
 
 /// Throws BadField if messages nest too deeply.

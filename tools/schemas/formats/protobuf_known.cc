@@ -1,6 +1,5 @@
 // The files that a Protobuf schema may import without a reference, because Confluent's clients do not register them.
 
-#include <fmt/format.h>
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/api.pb.h>
 #include <google/protobuf/duration.pb.h>
@@ -12,6 +11,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "schemas/formats/protobuf.h"
 
 namespace klamm::formats {
@@ -82,7 +82,7 @@ std::optional<std::string> knownProto(std::string_view name) {
     if (file != name) continue;
     std::string package(name.substr(0, name.rfind('/')));
     std::replace(package.begin(), package.end(), '/', '.');
-    return fmt::format(R"(syntax = "proto3"; package {}; {})", package, body);
+    return formatted(R"(syntax = "proto3"; package {}; {})", package, body);
   }
   return std::nullopt;
 }

@@ -3,7 +3,6 @@
 // libprotobuf trusts its schemas, but ours come from the network. It recurses on their nesting, and some of its checks
 // take quadratic time. So this file checks limits before each step.
 
-#include <fmt/format.h>
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
@@ -14,6 +13,8 @@
 #include <optional>
 
 #include "base/encoding.h"
+#include "base/format.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schemas/formats/protobuf.h"
@@ -45,7 +46,7 @@ struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorColle
 #endif
   void KLAMM_ON_ERROR(int line, int column, Text problem) override {
     if (message.empty())
-      message = fmt::format("line {}, column {}: {}", line + firstLine, column + 1, std::string(problem));
+      message = formatted("line {}, column {}: {}", line + firstLine, column + 1, std::string(problem));
   }
   void KLAMM_ON_ERROR(Text /*file*/, Text element, const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
                       Text problem) override {
@@ -86,7 +87,7 @@ Status checkNesting(std::string_view text) {
     braces = std::max(0, braces + int{token[0] == '{'} - int{token[0] == '}'});
     angles = std::max(0, angles + int{token[0] == '<'} - int{token[0] == '>'});
     if (braces + angles > kMaxProtoNesting)
-      return invalidSchema(fmt::format("it nests more than {} levels deep", kMaxProtoNesting));
+      return invalidSchema(formatted("it nests more than {} levels deep", kMaxProtoNesting));
   }
   if (!tokens.error.message.empty()) return invalidSchema(tokens.error.message);
   return {};
@@ -107,7 +108,7 @@ Result<std::string> forParser(std::string_view text) {
     if (token.line > line) column = 0;
     out.append(token.line - line, '\n').append(token.column - column, ' ');
     if (followsOption && token.text == kHiddenMapEntry)
-      return invalidSchema(fmt::format("line {}: the option {} is unknown", token.line + 1, kHiddenMapEntry));
+      return invalidSchema(formatted("line {}: the option {} is unknown", token.line + 1, kHiddenMapEntry));
     out += followsOption && token.text == "map_entry" ? kHiddenMapEntry : token.text;
     followsOption = startsStatement && token.text == "option";
     if (token.text == "{" && (valueDepth > 0 || tokens.tokenizer.previous().text == "=")) ++valueDepth;
@@ -121,8 +122,8 @@ Result<std::string> forParser(std::string_view text) {
 
 /// Returns true if the text is a descriptor.
 Result<bool> readProto(std::string_view text, pb::FileDescriptorProto& file) {
-  if (text.size() > kMaxProtoBytes) return invalidSchema(fmt::format("it is longer than {} bytes", kMaxProtoBytes));
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
+  if (text.size() > kMaxProtoBytes) return invalidSchema(formatted("it is longer than {} bytes", kMaxProtoBytes));
+  text = withoutByteOrderMark(text);
   if (trimmed(text).empty()) return invalidSchema("it is empty");
   const auto bytes = fromBase64(trimmed(text));
   if (bytes) {
@@ -152,7 +153,7 @@ Status checkRanges(const std::string& name, int excess, const Lists&... lists) {
   std::sort(ranges.begin(), ranges.end());
   for (std::size_t i = 0; i < ranges.size(); ++i) {
     if (ranges[i].second < ranges[i].first || (i > 0 && ranges[i].first <= ranges[i - 1].second))
-      return invalidSchema(fmt::format("{}: the range from {} is empty or overlaps another", name, ranges[i].first));
+      return invalidSchema(formatted("{}: the range from {} is empty or overlaps another", name, ranges[i].first));
   }
   return {};
 }
@@ -171,7 +172,7 @@ template <class Scope>
 Status checkExtensions(const Scope& scope) {
   for (int i = 0; i < scope.extension_count(); ++i)
     if (scope.extension(i)->is_map())
-      return invalidSchema(fmt::format("{}: an extension cannot be a map", scope.extension(i)->full_name()));
+      return invalidSchema(formatted("{}: an extension cannot be a map", scope.extension(i)->full_name()));
   return {};
 }
 
@@ -184,14 +185,14 @@ bool isWeak(const Field& field) {
 /// Refuses declarations that libprotobuf accepts, but that make its reflection fail.
 Status checkMessage(const pb::Descriptor& type) {
   if (type.options().message_set_wire_format())
-    return invalidSchema(fmt::format("{}: message_set_wire_format is not supported", type.full_name()));
+    return invalidSchema(formatted("{}: message_set_wire_format is not supported", type.full_name()));
   for (const Field* field : fieldsOf(type))
-    if (isWeak(*field)) return invalidSchema(fmt::format("{}: weak fields are not supported", field->full_name()));
+    if (isWeak(*field)) return invalidSchema(formatted("{}: weak fields are not supported", field->full_name()));
   if (type.options().map_entry()) {
     const auto users = type.containing_type() ? fieldsOf(*type.containing_type()) : std::vector<const Field*>();
     const auto isUser = [&](const Field* field) { return field->is_map() && field->message_type() == &type; };
     if (type.oneof_decl_count() > 0 || std::none_of(users.begin(), users.end(), isUser))
-      return invalidSchema(fmt::format("{}: it has the option map_entry, but is not a map's entry", type.full_name()));
+      return invalidSchema(formatted("{}: it has the option map_entry, but is not a map's entry", type.full_name()));
   }
   for (int i = 0; i < type.nested_type_count(); ++i) KLAMM_TRY(checkMessage(*type.nested_type(i)));
   return checkExtensions(type);
@@ -301,7 +302,7 @@ class ProtoLoader {
     for (const Import& import : imports) {
       if (standardProto(import.name)) continue;
       if (const Status added = import.isUnused ? checkUnused(import) : addImport(import); !added)
-        return invalidSchema(fmt::format("reference '{}': {}", import.name, added.error().context()));
+        return invalidSchema(formatted("reference '{}': {}", import.name, added.error().context()));
     }
     std::string name = "default";
     while (pool_->FindFileByName(name)) name += '_';
@@ -326,9 +327,9 @@ class ProtoLoader {
     const auto conflict = UnusedFileComparison(file, *pool_).findConflict();
     if (!conflict) return {};
     const auto origin = origins_.find(std::string(conflict->usedFile->name()));
-    return invalidSchema(fmt::format("{} is defined twice, in {} and differently in {}; use one definition",
-                                     conflict->name, origin == origins_.end() ? "a built-in file" : origin->second,
-                                     import.origin));
+    return invalidSchema(formatted("{} is defined twice, in {} and differently in {}; use one definition",
+                                   conflict->name, origin == origins_.end() ? "a built-in file" : origin->second,
+                                   import.origin));
   }
 
   Status add(const std::string& name, std::string_view text, bool isImport = true) {
@@ -346,8 +347,8 @@ class ProtoLoader {
     if (entries_ > kMaxEntries || steps_ + aggregateOptions_ * entries_ > kMaxLoadSteps)
       return invalidSchema("it has too many declarations and options, together with its imports");
     if (hasCustomOptions_ && messages_ > kMaxMessagesWithOptions)
-      return invalidSchema(fmt::format(
-          "it has custom options or extensions, and more than {} messages with its imports", kMaxMessagesWithOptions));
+      return invalidSchema(formatted("it has custom options or extensions, and more than {} messages with its imports",
+                                     kMaxMessagesWithOptions));
     file.set_name(name);
     return file;
   }
@@ -368,7 +369,7 @@ class ProtoLoader {
   Status addBuiltIn(const std::string& name) {
     if (const auto text = knownProto(name)) return add(name, *text);
     const pb::FileDescriptor* standard = standardProto(name);
-    if (!standard) return invalidSchema(fmt::format("it imports '{}', but has no reference with that name", name));
+    if (!standard) return invalidSchema(formatted("it imports '{}', but has no reference with that name", name));
     pb::FileDescriptorProto file;
     standard->CopyTo(&file);
     return build(file);
@@ -378,7 +379,7 @@ class ProtoLoader {
   Status prepare(pb::Message& part, std::size_t nameSize) {
     const pb::Reflection& reflection = *part.GetReflection();
     if (part.GetDescriptor() == pb::DescriptorProto::descriptor()) ++messages_;
-    if (nameSize > kMaxFullName) return invalidSchema(fmt::format("a full name is longer than {} bytes", kMaxFullName));
+    if (nameSize > kMaxFullName) return invalidSchema(formatted("a full name is longer than {} bytes", kMaxFullName));
     KLAMM_TRY(checkRangesOf(part));
     std::int64_t members = 0;
     std::int64_t others = 0;
@@ -401,7 +402,7 @@ class ProtoLoader {
       else
         others += count;
       if (count > limit)
-        return invalidSchema(fmt::format("a declaration has more than {} of '{}'", limit, field->name()));
+        return invalidSchema(formatted("a declaration has more than {} of '{}'", limit, field->name()));
       for (int i = count - 1; i >= 0; --i) {
         if (field->message_type() == pb::UninterpretedOption::descriptor())
           KLAMM_TRY(prepareOption(part, *field, i));
@@ -418,7 +419,7 @@ class ProtoLoader {
     const pb::Reflection& reflection = *options.GetReflection();
     auto& option = static_cast<pb::UninterpretedOption&>(*reflection.MutableRepeatedMessage(&options, &list, index));
     if (option.name().empty() || option.name_size() > kMaxProtoNesting)
-      return invalidSchema(fmt::format("an option's name must have 1 to {} parts", kMaxProtoNesting));
+      return invalidSchema(formatted("an option's name must have 1 to {} parts", kMaxProtoNesting));
     KLAMM_TRY(checkNesting(option.aggregate_value()));
     hasCustomOptions_ |= option.has_aggregate_value();
     aggregateOptions_ += int{option.has_aggregate_value()};

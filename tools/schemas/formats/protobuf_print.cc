@@ -3,13 +3,14 @@
 // libprotobuf's DebugString() does not work for that. It moves nested messages before the map fields, which changes
 // their indexes. Its output also differs between a .proto file and its descriptor, which would give one schema two ids.
 
-#include <fmt/format.h>
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/text_format.h>
 
 #include <algorithm>
 #include <limits>
 
+#include "base/float_text.h"
+#include "base/format.h"
 #include "base/utf8.h"
 #include "schemas/formats/protobuf.h"
 
@@ -22,7 +23,7 @@ std::string protoLiteral(std::string_view text) {
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if (c == '"' || c == '\\') out += '\\';
-    out += byte < ' ' || (byte > '~' && !isText) ? fmt::format("\\{:03o}", byte) : std::string(1, c);
+    out += byte < ' ' || (byte > '~' && !isText) ? formatted("\\{:03o}", byte) : std::string(1, c);
   }
   return out + '"';
 }
@@ -38,12 +39,16 @@ std::string undeclaredOption(const pb::UninterpretedOption& option) {
   if (option.has_string_value()) return out + protoLiteral(option.string_value());
   if (option.has_aggregate_value()) return out + "{ " + readUtf8(option.aggregate_value()) + " }";
   constexpr double kLargest = std::numeric_limits<double>::max();  // the parser refuses -inf
-  return out + fmt::format("{:#}", std::clamp(option.double_value(), -kLargest, kLargest));
+  std::string number = shortestText(std::clamp(option.double_value(), -kLargest, kLargest));
+  // Without a point, the parser would read an integer. The registry stores this text, so its form must not change.
+  if (!number.contains('.'))
+    number.insert(std::min(number.find('e'), number.size()), number.contains('e') ? "." : ".0");
+  return out + number;
 }
 
 std::string rangeText(int first, std::int64_t last, int max) {
   if (first == last) return std::to_string(first);
-  return fmt::format("{} to {}", first, last == max ? "max" : std::to_string(last));
+  return formatted("{} to {}", first, last == max ? "max" : std::to_string(last));
 }
 
 std::string bracketed(const std::vector<std::string>& options) {
@@ -64,7 +69,7 @@ class ProtoPrinter {
   }
 
   std::string print() {
-    line(fmt::format("syntax = \"proto{}\";", proto_.syntax() == "proto3" ? 3 : 2));
+    line(formatted("syntax = \"proto{}\";", proto_.syntax() == "proto3" ? 3 : 2));
     if (!proto_.package().empty()) line("package " + proto_.package() + ";");
     imports();
     optionLines(file_.options(), file_.package());
@@ -115,7 +120,7 @@ class ProtoPrinter {
     std::vector<std::string> lines;
     for (const std::string_view kind : {"", "public ", "weak "})
       for (int i = 0; i < proto_.dependency_size(); ++i)
-        if (kinds[i] == kind) lines.push_back(fmt::format("import {}{};", kind, protoLiteral(proto_.dependency(i))));
+        if (kinds[i] == kind) lines.push_back(formatted("import {}{};", kind, protoLiteral(proto_.dependency(i))));
     if (!lines.empty()) out_ += '\n';
     printUnordered(std::move(lines));
   }
@@ -131,7 +136,7 @@ class ProtoPrinter {
     const std::string name(option.full_name());
     for (std::size_t end = scope.size(); end != 0 && end != std::string_view::npos; end = scope.rfind('.', end - 1))
       if (file_.pool()->FindFileContainingSymbol(
-              fmt::format("{}.{}", scope.substr(0, end), name.substr(0, name.find('.')))))
+              formatted("{}.{}", scope.substr(0, end), name.substr(0, name.find('.')))))
         return "(." + name + ")";
     return "(" + name + ")";
   }
@@ -176,7 +181,7 @@ class ProtoPrinter {
     for (; scope.next < scope.types.size() && (all || scope.next <= scope.declared); ++scope.next) {
       const pb::Descriptor* type = scope.types[scope.next];
       if (!type) continue;
-      open(fmt::format("message {}", type->name()));
+      open(formatted("message {}", type->name()));
       body(*type, scope.protos[type->index()]);
       close();
       ++scope.declared;
@@ -224,7 +229,7 @@ class ProtoPrinter {
   void oneof(const pb::OneofDescriptor& choice, Scope& scope) {
     const auto members = ordered(fieldsOf(choice));
     if (std::any_of(members.begin(), members.end(), declaresType)) messages(scope, /*all=*/false);
-    open(fmt::format("oneof {}", choice.name()));
+    open(formatted("oneof {}", choice.name()));
     optionLines(choice.options(), choice.full_name());
     for (const Field* member : members) field(*member, scope);
     close();
@@ -233,7 +238,7 @@ class ProtoPrinter {
   void extensions(const std::vector<const Field*>& fields, Scope& scope) {
     for (const Field* member : fields) {
       if (declaresType(member)) messages(scope, /*all=*/false);
-      open(fmt::format("extend .{}", member->containing_type()->full_name()));
+      open(formatted("extend .{}", member->containing_type()->full_name()));
       field(*member, scope);
       close();
     }
@@ -253,15 +258,15 @@ class ProtoPrinter {
     if (member.is_required()) label = "required ";
     if (member.is_repeated()) label = "repeated ";
     if (member.is_map() || member.real_containing_oneof()) label.clear();
-    const std::string end = fmt::format(" = {}{}", member.number(), bracketed(options));
+    const std::string end = formatted(" = {}{}", member.number(), bracketed(options));
     if (declaresType(&member)) ++scope.declared;
     // A forged descriptor can make a group of any message. That prints without a body, and so does not parse.
     if (member.type() != Field::TYPE_GROUP || std::erase(scope.omitted, member.message_type()) == 0) {
-      line(fmt::format("{}{} {}{};", label, typeOf(member), member.name(), end));
+      line(formatted("{}{} {}{};", label, typeOf(member), member.name(), end));
       return;
     }
     const pb::Descriptor& group = *member.message_type();
-    open(fmt::format("{}group {}{}", label, group.name(), end));
+    open(formatted("{}group {}{}", label, group.name(), end));
     body(group, scope.protos[group.index()]);
     close();
   }
@@ -289,19 +294,19 @@ class ProtoPrinter {
       });
     }
     for (const auto* value : values)
-      line(fmt::format("{} = {}{};", value->name(), value->number(),
-                       bracketed(optionsOf(value->options(), type.full_name()))));
+      line(formatted("{} = {}{};", value->name(), value->number(),
+                     bracketed(optionsOf(value->options(), type.full_name()))));
     close();
   }
 
   void service(const pb::ServiceDescriptor& type) {
-    open(fmt::format("service {}", type.name()));
+    open(formatted("service {}", type.name()));
     optionLines(type.options(), type.full_name());
     for (int i = 0; i < type.method_count(); ++i) {
       const pb::MethodDescriptor& method = *type.method(i);
-      open(fmt::format("rpc {}({}.{}) returns ({}.{})", method.name(), method.client_streaming() ? "stream " : "",
-                       method.input_type()->full_name(), method.server_streaming() ? "stream " : "",
-                       method.output_type()->full_name()));
+      open(formatted("rpc {}({}.{}) returns ({}.{})", method.name(), method.client_streaming() ? "stream " : "",
+                     method.input_type()->full_name(), method.server_streaming() ? "stream " : "",
+                     method.output_type()->full_name()));
       optionLines(method.options(), type.full_name());
       close();
     }
@@ -332,12 +337,12 @@ std::string defaultJsonName(std::string_view name) {
 
 std::string typeOf(const Field& field) {
   const auto plain = [](const Field& typedField) {
-    if (typedField.type() == Field::TYPE_MESSAGE) return fmt::format(".{}", typedField.message_type()->full_name());
-    return typedField.enum_type() ? fmt::format(".{}", typedField.enum_type()->full_name())
+    if (typedField.type() == Field::TYPE_MESSAGE) return formatted(".{}", typedField.message_type()->full_name());
+    return typedField.enum_type() ? formatted(".{}", typedField.enum_type()->full_name())
                                   : std::string(typedField.type_name());
   };
   if (!field.is_map()) return plain(field);
-  return fmt::format("map<{}, {}>", plain(*field.message_type()->field(0)), plain(*field.message_type()->field(1)));
+  return formatted("map<{}, {}>", plain(*field.message_type()->field(0)), plain(*field.message_type()->field(1)));
 }
 
 std::string printProto(const pb::FileDescriptor& file, bool normalize) { return ProtoPrinter(file, normalize).print(); }

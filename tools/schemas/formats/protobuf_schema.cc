@@ -1,12 +1,11 @@
 // Implements ParsedSchema for Protobuf, with the parts that protobuf.h declares.
 
-#include <fmt/format.h>
-
 #include <exception>
 #include <new>
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "schemas/formats/protobuf.h"
 
 namespace klamm::formats {
@@ -66,15 +65,15 @@ class ProtobufFormat final : public ParsedSchema {
     if (indexed_.message_type_count() == 0) return invalidSchema("the Protobuf schema has no message");
     if (name.empty()) return MessagePath{0};
     if (name.starts_with('.')) name.remove_prefix(1);
-    for (const std::string& candidate : {std::string(name), fmt::format("{}.{}", indexed_.package(), name)}) {
+    for (const std::string& candidate : {std::string(name), formatted("{}.{}", indexed_.package(), name)}) {
       const pb::Descriptor* type = pool_->FindMessageTypeByName(candidate);
       if (!type || type->file() != &indexed_ || type->options().map_entry() || typeOfPlaceholder(*type)) continue;
       MessagePath path;
       appendIndexes(*type, path);
       return path;
     }
-    return invalidSchema(fmt::format("the Protobuf schema has no message '{}'; its first is '{}'", name,
-                                     indexed_.message_type(0)->full_name()));
+    return invalidSchema(formatted("the Protobuf schema has no message '{}'; its first is '{}'", name,
+                                   indexed_.message_type(0)->full_name()));
   }
 
   [[nodiscard]] std::string recordName(const MessagePath& message) const override {
@@ -132,7 +131,7 @@ class ProtobufFormat final : public ParsedSchema {
         if (const pb::Descriptor* real = typeOfPlaceholder(*type)) type = real;
       }
       if (!type || type->options().map_entry())
-        return invalidValue(fmt::format("the Protobuf schema has no message for the record's index {}", index));
+        return invalidValue(formatted("the Protobuf schema has no message for the record's index {}", index));
       if (MessagePath unused; i + 1 < path.size()) siblings = &appendIndexes(*type, unused);
     }
     return type;
@@ -163,7 +162,7 @@ ParseResult parseProtobuf(const serdes::SchemaSource& source) try {
 } catch (const std::bad_alloc&) {
   throw;
 } catch (const std::exception& failed) {  // libprotobuf 3.21 throws if one of its own checks fails
-  return invalidSchema(fmt::format("invalid Protobuf schema: {}", failed.what()));
+  return invalidSchema(formatted("invalid Protobuf schema: {}", failed.what()));
 }
 
 }  // namespace klamm::formats

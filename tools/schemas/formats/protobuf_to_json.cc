@@ -1,7 +1,6 @@
 // Converts a Protobuf payload to JSON. It reads the bytes directly, because libprotobuf's DynamicMessage would allocate
 // all of a type's fields for each nested message, and such a message can be as short as two bytes.
 
-#include <fmt/format.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/util/json_util.h>
 
@@ -13,8 +12,11 @@
 
 #include "avro/logical.h"
 #include "base/encoding.h"
+#include "base/float_text.h"
+#include "base/format.h"
 #include "base/utf8.h"
 #include "json/json.h"
+#include "json/json_text.h"
 #include "schemas/formats/protobuf_json.h"
 
 namespace klamm::formats {
@@ -98,9 +100,9 @@ const Field* fieldNumbered(const pb::Descriptor& type, int number) {
 }
 
 std::string rawText(std::string_view bytes) {
-  std::string text = fmt::format("{{\"{}\":", avro::kRawTag);
+  std::string text;
   appendJsonBytes(text, bytes);
-  return text + '}';
+  return JsonText::object({{avro::kRawTag, JsonText::verbatim(std::move(text))}}).text();
 }
 
 /// The JSON of a FieldMask is the same for the paths "a_b" and "aB". The encoder refuses parentheses.
@@ -116,8 +118,8 @@ std::string realText(Real value) {
   if (std::isnan(value)) return R"("NaN")";
   if (std::isinf(value)) return value > 0 ? R"("Infinity")" : R"("-Infinity")";
   if (value == 0 && std::signbit(value)) return "-0.0";
-  if (std::abs(value) == Real{kTwiceRoundedFloat}) return fmt::format("{}", double{value});
-  return fmt::format("{}", value);
+  if (std::abs(value) == Real{kTwiceRoundedFloat}) return shortestText(double{value});
+  return shortestText(value);
 }
 
 std::string scalarText(const Field& field, const WireValue& value) {
@@ -127,16 +129,16 @@ std::string scalarText(const Field& field, const WireValue& value) {
     case Field::CPPTYPE_ENUM:
       if (field.enum_type()->full_name() == "google.protobuf.NullValue") return "null";
       if (const auto* known = field.enum_type()->FindValueByNumber(static_cast<std::int32_t>(bits)))
-        return fmt::format("\"{}\"", known->name());
+        return jsonString(known->name());
       [[fallthrough]];
     case Field::CPPTYPE_INT32:
       return std::to_string(static_cast<std::int32_t>(bits));
     case Field::CPPTYPE_UINT32:
       return std::to_string(static_cast<std::uint32_t>(bits));
     case Field::CPPTYPE_INT64:
-      return fmt::format("\"{}\"", static_cast<std::int64_t>(bits));
+      return jsonString(std::to_string(static_cast<std::int64_t>(bits)));
     case Field::CPPTYPE_UINT64:
-      return fmt::format("\"{}\"", bits);
+      return jsonString(std::to_string(bits));
     case Field::CPPTYPE_BOOL:
       return bits != 0 ? "true" : "false";
     case Field::CPPTYPE_FLOAT:
@@ -146,11 +148,8 @@ std::string scalarText(const Field& field, const WireValue& value) {
     default:
       break;
   }
-  if (field.type() == Field::TYPE_BYTES) return '"' + toBase64(value.bytes) + '"';
-  if (!isUtf8(value.bytes)) return rawText(value.bytes);
-  std::string text;
-  appendJsonText(text, value.bytes);
-  return text;
+  if (field.type() == Field::TYPE_BYTES) return jsonString(toBase64(value.bytes));
+  return isUtf8(value.bytes) ? jsonString(value.bytes) : rawText(value.bytes);
 }
 
 class ProtoDecoder {
@@ -198,10 +197,10 @@ class ProtoDecoder {
             continue;
           }
           if (value.type != wireTypeOf(*field) && !(field->is_packable() && value.type == WireType::Sized))
-            throw BadField{fmt::format("the data has wire type {}, which does not fit {}", tag & 7, typeOf(*field))};
+            throw BadField{formatted("the data has wire type {}, which does not fit {}", tag & 7, typeOf(*field))};
           members[field->number()].push_back(value);
         } catch (BadField& bad) {
-          if (field) bad.path = fmt::format(".{}", field->name());
+          if (field) bad.path = formatted(".{}", field->name());
           throw;
         }
         if (!field->real_containing_oneof()) continue;
@@ -240,7 +239,7 @@ class ProtoDecoder {
   }
 
   static void requireKnown(const pb::Descriptor& type, const Members& members) {
-    if (members.contains(kUnknown)) throw BadField{fmt::format("the data is not a valid {}", type.name())};
+    if (members.contains(kUnknown)) throw BadField{formatted("the data is not a valid {}", type.name())};
   }
 
   /// In a Value, "NaN" would be a string and a raw value a Struct.
@@ -259,7 +258,7 @@ class ProtoDecoder {
     const bool isParsed = compiled->ParseFromString(bytes);
     std::string json;
     if (!isParsed || !pb::util::MessageToJsonString(*compiled, &json).ok())
-      throw BadField{fmt::format("the data is not a valid {}", type.name())};
+      throw BadField{formatted("the data is not a valid {}", type.name())};
     put(type.name() != "FieldMask" || restores(json, *compiled) ? json : rawText(bytes));
   }
 
@@ -288,18 +287,17 @@ class ProtoDecoder {
       if (number == kUnknown) {
         std::string bytes;
         for (const WireValue& value : values) bytes += value.bytes;
-        put(R"("@bytes":")" + toBase64(bytes) + '"');
+        put(R"("@bytes":)" + jsonString(toBase64(bytes)));
         continue;
       }
       const Field& field = *fieldNumbered(type, number);
       std::string key;
-      appendJsonText(key,
-                     field.is_extension() ? fmt::format("[{}]", field.full_name()) : std::string(field.json_name()));
+      appendJsonText(key, field.is_extension() ? formatted("[{}]", field.full_name()) : std::string(field.json_name()));
       put(key + ':');
       try {
         content(field, values);
       } catch (BadField& bad) {
-        bad.path = fmt::format(".{}{}", field.name(), bad.path);
+        bad.path = formatted(".{}{}", field.name(), bad.path);
         throw;
       }
     }
@@ -331,7 +329,7 @@ class ProtoDecoder {
           item(packed.value(static_cast<std::uint32_t>(wireTypeOf(field)), depth_));
       }
     } catch (BadField& bad) {
-      bad.path = fmt::format("[{}]{}", index, bad.path);
+      bad.path = formatted("[{}]{}", index, bad.path);
       throw;
     }
     put("]");
@@ -344,7 +342,7 @@ class ProtoDecoder {
       const std::string key = scalarText(*entry.field(0), lastOf(members[1]));
       requireKnown(entry, members);
       if (key.starts_with('{')) throw BadField{"a key is not valid UTF-8"};
-      entries[key.starts_with('"') ? key : '"' + key + '"'] = std::move(members[2]);
+      entries[key.starts_with('"') ? key : jsonString(key)] = std::move(members[2]);
     }
     put("{");
     for (const auto& [key, value] : entries) {
@@ -353,7 +351,7 @@ class ProtoDecoder {
       try {
         single(*entry.field(1), value);
       } catch (BadField& bad) {
-        bad.path = fmt::format("[{}]{}", key, bad.path);
+        bad.path = formatted("[{}]{}", key, bad.path);
         throw;
       }
     }

@@ -72,7 +72,7 @@ def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLCon
             context.load_cert_chain(keystore, password=settings[TLS + "key.password"])
     except OSError as error:
         raise error_type(f"cannot load {TLS}{store}.* as PEM: {error}") from None
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # since Python 3.13; it refuses CAs that Kafka's clients accept
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # it refuses CAs that Kafka's clients accept
     context.check_hostname = bool(settings[TLS + "endpoint.identification.algorithm"])
     return context
 

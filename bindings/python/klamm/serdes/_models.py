@@ -12,7 +12,7 @@ import functools
 import typing
 import uuid
 from collections import abc
-from types import NoneType, UnionType
+from types import NoneType
 from typing import Any, TypeAlias
 
 from .._error_text import describe, quotes_data
@@ -40,7 +40,7 @@ SOURCES: dict[Any, tuple[type, ...]] = {
     uuid.UUID: (uuid.UUID, str, bytes),
 }
 """The classes of the values that can fill a dataclass's field of each scalar type."""
-_QUALIFIERS = ("Final", "Required", "NotRequired", "ReadOnly")  # from typing or typing_extensions
+_QUALIFIERS = (typing.Final, typing.Required, typing.NotRequired, typing.ReadOnly)
 
 
 class Mismatch(ValueError):
@@ -233,13 +233,12 @@ class Declared:
             parts = parts[:1]
         elif isinstance(hint, typing.TypeVar):
             parts = hint.__constraints__ or (hint.__bound__ or Any,)
-            has_default = getattr(hint, "has_default", bool)()
-            self.dumps_subclasses |= bool(hint.__bound__) and not has_default
+            self.dumps_subclasses |= bool(hint.__bound__) and not hint.has_default()
         elif hasattr(hint, "__supertype__"):  # NewType
             parts = (hint.__supertype__,)
         elif hasattr(hint, "__value__"):  # the `type` statement
             parts = (_substituted(hint.__value__, dict(zip(hint.__type_params__, parts))),)
-        elif origin not in (typing.Union, UnionType) and getattr(origin, "_name", None) not in _QUALIFIERS:
+        elif origin not in (typing.Union, *_QUALIFIERS):
             member, parts = NoneType if hint is None else real_class(hint), ()
             self.members += [] if member in self.members else [member]
         for part in parts:
@@ -432,7 +431,7 @@ class Model:
 
     def _requires(self, key: str, hint: Any) -> bool:
         """A TypedDict itself overlooks a NotRequired in a string annotation."""
-        return key in class_of(self.hint).__required_keys__ and getattr(class_of(hint), "_name", "") != "NotRequired"
+        return key in class_of(self.hint).__required_keys__ and class_of(hint) is not typing.NotRequired
 
     def _annotated_fields(self) -> list[Field]:
         hints, fields = self._annotations(), []

@@ -1,13 +1,15 @@
 #pragma once
 // A Kafka-compatible broker or cluster inside this process.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/broker/faults.h>
 #include <klamm/config.h>
 #include <klamm/detail/export.h>
 #include <klamm/logging.h>
 #include <klamm/optional_text.h>
+#include <klamm/result.h>
+#include <klamm/timeout.h>
 
 #include <cstdint>
 #include <initializer_list>
@@ -75,7 +77,7 @@ struct TopicOptions {
   int partitions = -1;                  ///< -1 uses `num.partitions`
   std::int16_t replicationFactor = -1;  ///< -1 uses `default.replication.factor`
   std::map<std::string, std::string> configs = {};
-  std::chrono::milliseconds timeout = Faults::kTimeout;
+  Timeout timeout = Faults::kTimeout;
 };
 
 /// Options for Embedded::produce(). They apply to every record.
@@ -83,7 +85,7 @@ struct ProduceOptions {
   OptionalText<std::string> key = {};
   std::optional<int> partition = {};
   StoredHeaders headers = {};
-  std::chrono::milliseconds timeout = Faults::kTimeout;
+  Timeout timeout = Faults::kTimeout;
 };
 
 /// Options for Embedded::records() and Embedded::values().
@@ -92,7 +94,7 @@ struct ReadOptions {
   std::size_t atLeast = 0;
   /// Includes the records of open and aborted transactions.
   bool uncommitted = false;
-  std::chrono::milliseconds timeout = Faults::kTimeout;
+  Timeout timeout = Faults::kTimeout;
 };
 
 /// Runs brokers on background threads until they are stopped or destroyed.
@@ -139,7 +141,7 @@ class KLAMM_EXPORT Embedded final : public Faults {
   /// Makes a share group start at the first record of these topics, instead of at their end. Waits until the topics
   /// exist. Throws GroupNotEmptyException if the group has members.
   void createShareGroup(const std::string& group, const std::vector<std::string>& topics,
-                        std::chrono::milliseconds timeout = kTimeout) const;
+                        Timeout timeout = kTimeout) const;
   /// Sends one record for each value, and waits until all are stored.
   void produce(const std::string& topic, const Values& values, const ProduceOptions& options = {}) const;
   /// In braces, nullptr is a null value too.
@@ -154,11 +156,10 @@ class KLAMM_EXPORT Embedded final : public Faults {
   [[nodiscard]] Values values(const std::string& topic, const ReadOptions& options = {}) const;
   /// Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset.
   std::int64_t awaitCommitted(const std::string& group, const std::string& topic, int partition, std::int64_t offset,
-                              std::chrono::milliseconds timeout = kTimeout) const;
+                              Timeout timeout = kTimeout) const;
   /// Waits until a share group has accepted, archived or skipped every record of a topic. Unlike the group's lag, it
   /// ignores transaction markers and skipped aborted records at the end of a partition.
-  void awaitAcknowledged(const std::string& group, const std::string& topic,
-                         std::chrono::milliseconds timeout = kTimeout) const;
+  void awaitAcknowledged(const std::string& group, const std::string& topic, Timeout timeout = kTimeout) const;
 
   /// Shuts all nodes down cleanly, which writes all acknowledged records to disk.
   void stop();
@@ -175,7 +176,7 @@ class KLAMM_EXPORT Embedded final : public Faults {
  private:
   struct State;
   explicit Embedded(std::unique_ptr<State> state) noexcept;
-  Error execute(std::string_view commands, std::string& output) override;
+  Result<std::string> execute(std::string_view commands) override;
   std::unique_ptr<State> state_;
 };
 

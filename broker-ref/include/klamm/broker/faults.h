@@ -1,10 +1,12 @@
 #pragma once
 // Fault injection for an embedded cluster or one started by `klamm cluster start`.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 #include <klamm/error.h>
+#include <klamm/result.h>
+#include <klamm/timeout.h>
 
 #include <chrono>
 #include <concepts>
@@ -91,7 +93,7 @@ class KLAMM_EXPORT Faults {
   }
   /// Starts a node on its old ports and directory, stopping it first if it is running, and waits until it serves
   /// clients. Throws TimeoutException after `timeout`, for example without a quorum; the node then keeps trying.
-  void restart(int node, std::chrono::milliseconds timeout = kTimeout);
+  void restart(int node, Timeout timeout = kTimeout);
   /// Freezes a node, as SIGSTOP does. Its connections stay open. Does nothing if the node is not running.
   void pause(int node);
   /// Lets a paused node continue.
@@ -125,25 +127,24 @@ class KLAMM_EXPORT Faults {
 
   /// Returns the leader of a partition, waiting until it has one that is running. With a zero timeout, makes a single
   /// attempt.
-  [[nodiscard]] int leader(std::string_view topic, int partition = 0, std::chrono::milliseconds timeout = kTimeout);
+  [[nodiscard]] int leader(std::string_view topic, int partition = 0, Timeout timeout = kTimeout);
   /// Returns the coordinator of a group, waiting until it has one that is running. The group need not exist.
-  [[nodiscard]] int coordinator(std::string_view group, std::chrono::milliseconds timeout = kTimeout);
+  [[nodiscard]] int coordinator(std::string_view group, Timeout timeout = kTimeout);
   /// Returns the active controller, waiting until there is one that responds.
-  [[nodiscard]] int controller(std::chrono::milliseconds timeout = kTimeout);
+  [[nodiscard]] int controller(Timeout timeout = kTimeout);
   /// Makes a replica the leader and the preferred leader of a partition, waiting until it is in sync. This call and
   /// the three above connect to the first listener of each broker, with that broker's own credentials.
-  void moveLeader(std::string_view topic, int partition, int node, std::chrono::milliseconds timeout = kTimeout);
+  void moveLeader(std::string_view topic, int partition, int node, Timeout timeout = kTimeout);
 
   /// Removes the members of a group as if their sessions had timed out, or only those with this `client.id`. The others
   /// rebalance, and a removed member that is still running joins again. Waits for the group's coordinator. The group
   /// need not exist.
-  void expireMembers(std::string_view group, std::string_view clientId = {},
-                     std::chrono::milliseconds timeout = kTimeout);
+  void expireMembers(std::string_view group, std::string_view clientId = {}, Timeout timeout = kTimeout);
   /// Makes the records, producer ids, committed offsets and transactions that exist now older by `time`. Blocks until
   /// the running nodes have expired, aborted and compacted what is due. Clocks and sessions do not move. With a zero
   /// `time`, only waits for the markers of the transactions that are ending. A cluster allows 4,096 jumps. See
   /// docs/guide/time.md.
-  void advance(std::chrono::milliseconds time, std::chrono::milliseconds timeout = kTimeout);
+  void advance(std::chrono::milliseconds time, Timeout timeout = kTimeout);
 
   /// Responds to the next requests of an API with `error`, without applying them. If the response has no place for an
   /// error, as with acks=0, closes the connection.
@@ -159,7 +160,7 @@ class KLAMM_EXPORT Faults {
   /// Applies the next requests of an API, then holds their responses until release().
   void holdResponses(std::string_view api, const RequestFilter& filter = {});
   /// Waits until `count` requests or responses of an API are being held. Returns a node that holds one.
-  int awaitHeld(std::string_view api, int count = 1, std::chrono::milliseconds timeout = kTimeout);
+  int awaitHeld(std::string_view api, int count = 1, Timeout timeout = kTimeout);
   /// Ends all request faults of an API. Its held requests and responses are lost, and their connections close.
   void dropHeld(std::string_view api);
   /// Returns the requests of an API, or all if `api` is empty, whose number is above `after`. Leaves out those of the
@@ -184,7 +185,7 @@ class KLAMM_EXPORT Faults {
   Faults& operator=(const Faults&) = default;
 
  private:
-  virtual Error execute(std::string_view commands, std::string& output) = 0;
+  virtual Result<std::string> execute(std::string_view commands) = 0;
 };
 
 /// Injects faults into a cluster in another process, such as `klamm cluster start --fault-port 0`.
@@ -195,7 +196,7 @@ class KLAMM_EXPORT RemoteFaults final : public Faults {
   ~RemoteFaults() override;
 
  private:
-  Error execute(std::string_view commands, std::string& output) override;
+  Result<std::string> execute(std::string_view commands) override;
   std::string url_;
 };
 

@@ -1,10 +1,9 @@
 #include "coordinator/share/share_records.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "protocol/records/share_snapshot_key.h"
 #include "protocol/records/share_update_key.h"
@@ -70,7 +69,7 @@ Result<Buffer> encodeStateValue(const ShareState& value, bool isUpdate) {
 }  // namespace
 
 std::string ShareKey::toString() const {
-  return fmt::format("{}:{}:{}", group.text(), partition.topic.toString(), partition.index);
+  return formatted("{}:{}:{}", group.text(), partition.topic.toString(), partition.index);
 }
 
 std::optional<ShareKey> ShareKey::parse(std::string_view text) {

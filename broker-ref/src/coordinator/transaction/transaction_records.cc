@@ -1,7 +1,6 @@
 #include "coordinator/transaction/transaction_records.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "protocol/records/transaction_log_key.h"
 #include "protocol/records/transaction_log_value.h"
 #include "protocol/stored_record.h"
@@ -52,7 +51,7 @@ Result<std::optional<TransactionRecord>> deserializeTransaction(const Buffer& ke
   if (!value) return record;
   KLAMM_TRY_ASSIGN(const auto from, protocol::decodeVersioned<TransactionLogValue>(*value));
   if (static_cast<std::size_t>(from.transactionStatus) >= kTransactionStateCount)
-    return fail(ErrorCode::CorruptMessage, fmt::format("unknown transaction state {}", from.transactionStatus));
+    return fail(ErrorCode::CorruptMessage, formatted("unknown transaction state {}", from.transactionStatus));
   record.value = Transaction{.producer = {from.producerId, from.producerEpoch},
                              .previousProducerId = from.previousProducerId,
                              .nextProducerId = from.nextProducerId,

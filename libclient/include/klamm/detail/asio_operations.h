@@ -343,7 +343,6 @@ template <class Records, class Client, class Token>
 auto pollWhenReady(Client& consumer, Millis timeout, Token&& token) {
   using Clock = std::chrono::steady_clock;
   auto step = [&consumer, timeout, begun = Clock::time_point::min()](Records& records) mutable {
-    if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
     const Clock::time_point now = Clock::now();
     if (begun == Clock::time_point::min()) begun = now;
     const Millis left = timeout - std::chrono::duration_cast<Millis>(now - begun);

@@ -1,7 +1,7 @@
 #pragma once
 // Describes C++ types to the Avro codec, which is compiled into the library.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/serdes/avro_value.h>

@@ -3,6 +3,7 @@
 
 #include <klamm/assignor.h>
 #include <klamm/bytes.h>
+#include <klamm/callback.h>
 #include <klamm/config.h>
 #include <klamm/detail/export.h>
 #include <klamm/detail/poll_result.h>
@@ -11,11 +12,12 @@
 #include <klamm/metrics.h>
 #include <klamm/rebalance_listener.h>
 #include <klamm/record.h>
+#include <klamm/result.h>
+#include <klamm/timeout.h>
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,11 +28,11 @@
 namespace klamm {
 
 /// Receives the result of a commit. Runs inside poll(), a later commit or close() on the application's thread.
-using CommitCallback = std::function<void(const OffsetMap&, const Error&)>;
+using CommitCallback = Callback<void(const OffsetMap&, const Error&)>;
 
 /// Receives the result of an offset lookup, which is empty on error. Runs on the consumer's I/O thread.
 template <class Offset>
-using LookupCallback = std::function<void(std::map<TopicPartition, Offset>, const Error&)>;
+using LookupCallback = Callback<void(std::map<TopicPartition, Offset>, const Error&)>;
 
 /// A regular expression that the broker matches against topic names, in RE2 syntax. Threading: value type.
 struct SubscriptionPattern {
@@ -46,7 +48,7 @@ enum class GroupMembershipOperation : std::uint8_t {
 
 /// The options of Consumer::close(). Threading: value type.
 struct CloseOptions {
-  Millis timeout = std::chrono::seconds(30);
+  Timeout timeout = std::chrono::seconds(30);
   GroupMembershipOperation groupMembershipOperation = GroupMembershipOperation::Default;
 };
 
@@ -73,61 +75,60 @@ struct PollOptions {
 };
 
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
-/// Outputs are set only on success (ErrorCode::None).
 /// Threading: one thread at a time, except for wakeup() and metrics(). A second thread gets ConcurrentModification.
 class KLAMM_EXPORT ConsumerBackend {
  public:
-  using Timeout = std::optional<Millis>;
+  using ApiTimeout = std::optional<Millis>;
 
   virtual ~ConsumerBackend() = default;
 
   /// Must precede all other calls.
   virtual void setObserver(std::shared_ptr<ConsumerObserver> observer) noexcept = 0;
 
-  virtual Error subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) = 0;
-  virtual Error subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) = 0;
-  virtual Error subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) = 0;
-  virtual Error unsubscribe() = 0;
-  virtual Error assign(TopicPartitions partitions) = 0;
-  virtual Error assignment(TopicPartitions& out) = 0;
-  virtual Error subscription(std::vector<std::string>& out) = 0;
+  virtual Status subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) = 0;
+  virtual Status subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) = 0;
+  virtual Status subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) = 0;
+  virtual Status unsubscribe() = 0;
+  virtual Status assign(TopicPartitions partitions) = 0;
+  virtual Result<TopicPartitions> assignment() = 0;
+  virtual Result<std::vector<std::string>> subscription() = 0;
 
+  /// Fills `out`, whose memory the caller reuses.
   /// Fails with SerializationFailed if the decoder rejects the first record. The records count as finished at once.
-  virtual Error poll(Millis timeout, FetchedRecords& out, const PollOptions& options = {}) = 0;
+  virtual Status poll(Millis timeout, FetchedRecords& out, const PollOptions& options = {}) = 0;
   /// Works the same way, but follows the application's loop over the result.
-  virtual Error poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
+  virtual Status poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
 
   /// If `offsets` is absent, commits the positions of all assigned partitions.
-  virtual Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) = 0;
-  virtual Error commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) = 0;
+  virtual Status commitSync(std::optional<OffsetMap> offsets, ApiTimeout timeout) = 0;
+  virtual Status commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) = 0;
 
-  virtual Error seek(const TopicPartition& partition, OffsetAndMetadata to) = 0;
+  virtual Status seek(const TopicPartition& partition, OffsetAndMetadata to) = 0;
   /// Like seek(), but records of the last poll return to the front of the buffer.
-  virtual Error putBack(const TopicPartition& partition, OffsetAndMetadata first) = 0;
+  virtual Status putBack(const TopicPartition& partition, OffsetAndMetadata first) = 0;
   /// An empty list means all assigned partitions.
-  virtual Error seekToBeginning(const TopicPartitions& partitions) = 0;
-  virtual Error seekToEnd(const TopicPartitions& partitions) = 0;
-  virtual Error position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) = 0;
-  /// Gets the offsets that a commit without arguments would store. Never blocks.
-  virtual Error positions(OffsetMap& out) = 0;
-  virtual Error committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) = 0;
-  virtual Error beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
-                                 std::map<TopicPartition, std::int64_t>& out) = 0;
-  virtual Error endOffsets(const TopicPartitions& partitions, Timeout timeout,
-                           std::map<TopicPartition, std::int64_t>& out) = 0;
-  virtual Error offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
-                                std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) = 0;
-  virtual Error partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) = 0;
-  virtual Error listTopics(Timeout timeout, std::map<std::string, std::vector<PartitionInfo>>& out) = 0;
+  virtual Status seekToBeginning(const TopicPartitions& partitions) = 0;
+  virtual Status seekToEnd(const TopicPartitions& partitions) = 0;
+  virtual Result<std::int64_t> position(const TopicPartition& partition, ApiTimeout timeout) = 0;
+  /// Returns the offsets that a commit without arguments would store. Never blocks.
+  virtual Result<OffsetMap> positions() = 0;
+  virtual Result<OffsetMap> committed(const TopicPartitions& partitions, ApiTimeout timeout) = 0;
+  virtual Result<std::map<TopicPartition, std::int64_t>> beginningOffsets(const TopicPartitions& partitions,
+                                                                          ApiTimeout timeout) = 0;
+  virtual Result<std::map<TopicPartition, std::int64_t>> endOffsets(const TopicPartitions& partitions,
+                                                                    ApiTimeout timeout) = 0;
+  virtual Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> offsetsForTimes(
+      const std::map<TopicPartition, std::int64_t>& times, ApiTimeout timeout) = 0;
+  virtual Result<std::vector<PartitionInfo>> partitionsFor(const std::string& topic, ApiTimeout timeout) = 0;
+  virtual Result<std::map<std::string, std::vector<PartitionInfo>>> listTopics(ApiTimeout timeout) = 0;
 
-  virtual Error pause(const TopicPartitions& partitions) = 0;
-  virtual Error resume(const TopicPartitions& partitions) = 0;
-  virtual Error paused(TopicPartitions& out) = 0;
-  virtual Error currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) = 0;
-  virtual Error groupMetadata(ConsumerGroupMetadata& out) = 0;
-  virtual Error enforceRebalance(std::string reason) = 0;
-  /// Appends to `out`.
-  virtual Error metrics(Metrics& out) = 0;
+  virtual Status pause(const TopicPartitions& partitions) = 0;
+  virtual Status resume(const TopicPartitions& partitions) = 0;
+  virtual Result<TopicPartitions> paused() = 0;
+  virtual Result<std::optional<std::int64_t>> currentLag(const TopicPartition& partition) = 0;
+  virtual Result<ConsumerGroupMetadata> groupMetadata() = 0;
+  virtual Status enforceRebalance(std::string reason) = 0;
+  virtual Result<Metrics> metrics() = 0;
 
   // For consumeTransformProduce().
   /// Returns true if the consumer reads only committed records, and leaves all commits to the application.
@@ -135,41 +136,41 @@ class KLAMM_EXPORT ConsumerBackend {
   [[nodiscard]] virtual Millis maxPollInterval() const noexcept = 0;
   /// While this is on, poll() returns no records as long as the member rejoins its group. It also returns none of a
   /// partition whose position a reset has moved, until releaseResets(). Such a reset ends a waiting poll().
-  virtual Error holdForTransactions(bool holds) = 0;
-  /// Gets the positions of the partitions that wait for releaseResets(), or none while the member rejoins.
-  virtual Error heldResets(OffsetMap& out) = 0;
+  virtual Status holdForTransactions(bool holds) = 0;
+  /// Returns the positions of the partitions that wait for releaseResets(), or none while the member rejoins.
+  virtual Result<OffsetMap> heldResets() = 0;
   /// Lets the partitions continue whose positions these are.
-  virtual Error releaseResets(const OffsetMap& committed) = 0;
+  virtual Status releaseResets(const OffsetMap& committed) = 0;
 
   /// Safe to call from any thread or a signal handler.
   virtual void wakeup() noexcept = 0;
   /// Finishes within the timeout even if the network fails. Returns the first error encountered.
-  virtual Error close(const CloseOptions& options) = 0;
-  Error close(Millis timeout) { return close(CloseOptions{.timeout = timeout}); }
+  virtual Status close(const CloseOptions& options) = 0;
+  Status close(Millis timeout) { return close(CloseOptions{.timeout = timeout}); }
 
   // For event loops. If one of these returns an error, its callback never runs.
-  virtual Error readyDescriptor(int& out) = 0;
+  virtual Result<int> readyDescriptor() = 0;
   /// Returns a pointer that expires when the consumer is destroyed. Call readyDescriptor() first.
   [[nodiscard]] virtual std::weak_ptr<const void> lifetime() const noexcept = 0;
-  virtual Error extendRevocation(RevocationToken& out) = 0;
-  virtual Error commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) = 0;
-  virtual Error committedAsync(const TopicPartitions& partitions, Timeout timeout,
-                               LookupCallback<OffsetAndMetadata> callback) = 0;
-  virtual Error beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
-                                      LookupCallback<std::int64_t> callback) = 0;
-  virtual Error endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
-                                LookupCallback<std::int64_t> callback) = 0;
-  virtual Error offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
-                                     LookupCallback<std::optional<OffsetAndTimestamp>> callback) = 0;
+  virtual Result<RevocationToken> extendRevocation() = 0;
+  virtual Status commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback) = 0;
+  virtual Status committedAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                                LookupCallback<OffsetAndMetadata> callback) = 0;
+  virtual Status beginningOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                                       LookupCallback<std::int64_t> callback) = 0;
+  virtual Status endOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                                 LookupCallback<std::int64_t> callback) = 0;
+  virtual Status offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, ApiTimeout timeout,
+                                      LookupCallback<std::optional<OffsetAndTimestamp>> callback) = 0;
   /// Unlike partitionsFor(), makes one attempt.
-  virtual Error partitionsForAsync(const std::string& topic, Timeout timeout,
-                                   LookupCallback<PartitionInfo> callback) = 0;
-  virtual Error closeAsync(const CloseOptions& options, DoneCallback callback) = 0;
+  virtual Status partitionsForAsync(const std::string& topic, ApiTimeout timeout,
+                                    LookupCallback<PartitionInfo> callback) = 0;
+  virtual Status closeAsync(const CloseOptions& options, DoneCallback callback) = 0;
 };
 
-/// Creates the backend. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] KLAMM_EXPORT std::unique_ptr<ConsumerBackend> makeConsumerBackend(
-    const Config& config, Error& error, std::vector<std::shared_ptr<PartitionAssignor>> assignors = {});
+/// Creates the backend. Fails if the configuration is invalid.
+[[nodiscard]] KLAMM_EXPORT Result<std::unique_ptr<ConsumerBackend>> makeConsumerBackend(
+    const Config& config, std::vector<std::shared_ptr<PartitionAssignor>> assignors = {});
 
 }  // namespace detail
 }  // namespace klamm

@@ -54,6 +54,7 @@ class Mark {
 struct LoopProgress {
   Mark reached = {};            ///< the number of records that the furthest iterator has shown
   Mark passed = {};             ///< the number that it has moved past
+  Mark indexed = {};            ///< the number that operator[] has shown, from the first without a gap
   std::int64_t committed = -1;  ///< the highest offset of an explicit commit since the poll
   bool wasSought = false;       ///< the application has chosen another position since the poll
 };

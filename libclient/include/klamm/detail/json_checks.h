@@ -1,7 +1,7 @@
 #pragma once
 // What JsonCodec adds to nlohmann-json: limits, errors without the data, and a check for narrowed numbers.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/json_path.h>
 #include <klamm/exceptions.h>

@@ -1,7 +1,7 @@
 #pragma once
 // Names a place in a JSON value for an error message.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <string>
 #include <string_view>

@@ -7,6 +7,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/metrics.h>
 #include <klamm/parallel_options.h>
+#include <klamm/result.h>
 
 #include <exception>
 #include <functional>
@@ -53,9 +54,8 @@ class KLAMM_EXPORT ParallelBackend {
   [[nodiscard]] virtual int readyDescriptor() = 0;
 };
 
-/// Creates the backend. Returns null and sets `error` if the configuration or the options are invalid.
-[[nodiscard]] KLAMM_EXPORT std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config,
-                                                                                ParallelBackend::Options options,
-                                                                                Error& error);
+/// Creates the backend. Fails if the configuration or the options are invalid.
+[[nodiscard]] KLAMM_EXPORT Result<std::unique_ptr<ParallelBackend>> makeParallelBackend(
+    const Config& config, ParallelBackend::Options options);
 
 }  // namespace klamm::detail

@@ -2,6 +2,7 @@
 // The result of a poll, as the application and its consumer share it. The application's loop leaves marks in it, from
 // which the consumer learns what is finished.
 
+#include <klamm/detail/export.h>
 #include <klamm/detail/fetched_records.h>
 
 #include <atomic>
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <exception>
 #include <memory>
+#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -27,6 +29,22 @@ struct RecordPlace {
   std::int32_t leaderEpoch = -1;
 };
 
+/// Where a record's bytes lie in a result. Threading: value type.
+struct RecordAddress {
+  const TopicPartition* partition = nullptr;
+  const RecordRun* run = nullptr;
+  const std::byte* at = nullptr;
+};
+
+/// What operator[] keeps for a result. Each list is empty until it is needed, and then has an entry for each record.
+/// Threading: any thread. The mutex guards the lists.
+struct Subscripts {
+  std::mutex mutex;
+  std::vector<bool> wasShown = {};
+  std::vector<RecordAddress> addresses = {};
+  std::atomic<bool> isUsed = false;
+};
+
 /// Threading: the polling thread fills it. After that, any thread may read the records and set the marks.
 struct PollResult {
   static constexpr std::uint64_t kHolder = 1;
@@ -40,6 +58,7 @@ struct PollResult {
   std::atomic<ResultUse> use = ResultUse::Seen;
   std::atomic<std::size_t> indexed = 0;       ///< counts the records reached by a jump since the last step of a loop
   std::atomic<std::uint64_t> references = 0;  ///< the sum of kHolder and kIterator for each ResultReference
+  Subscripts subscripts = {};
 
   void noteSeen() noexcept { changeUse(ResultUse::InTransit, ResultUse::Seen); }
   void noteDestroyed() noexcept {
@@ -53,6 +72,11 @@ struct PollResult {
     if (use.load(std::memory_order_relaxed) == from) use.store(to, std::memory_order_relaxed);
   }
 };
+
+/// Notes that operator[] shows a record.
+KLAMM_EXPORT void showRecord(PollResult& result, std::size_t index);
+/// Finds a record that has not been decoded.
+[[nodiscard]] KLAMM_EXPORT RecordAddress addressOf(PollResult& result, std::size_t index);
 
 /// Shares a PollResult. Unlike with a std::shared_ptr, the consumer can count iterators apart from other holders, and
 /// can safely reuse a result that another thread has released. Threading: value type.

@@ -12,6 +12,7 @@
 #include <klamm/metrics.h>
 #include <klamm/partitioner.h>
 #include <klamm/record.h>
+#include <klamm/result.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -79,37 +80,37 @@ class KLAMM_EXPORT ProducerBackend {
   virtual ~ProducerBackend() = default;
   /// Queues a record. If the call is invalid (closed producer, negative partition), returns an error and never calls
   /// the callback. Otherwise calls the callback exactly once, even if the record fails immediately.
-  [[nodiscard]] virtual Error send(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Status send(const BytesRecord& record, SendCallback&& callback) = 0;
   /// Like send(), and tells the record's future which batch to wait for and where to log.
-  [[nodiscard]] virtual Error sendForFuture(const BytesRecord& record, SendCallback&& callback) = 0;
-  [[nodiscard]] virtual Error flush(Millis timeout) = 0;
-  [[nodiscard]] virtual Error initTransactions() = 0;
-  [[nodiscard]] virtual Error beginTransaction() = 0;
-  [[nodiscard]] virtual Error sendOffsetsToTransaction(const OffsetMap& offsets,
-                                                       const ConsumerGroupMetadata& group) = 0;
-  [[nodiscard]] virtual Error commitTransaction() = 0;
-  [[nodiscard]] virtual Error abortTransaction() = 0;
-  [[nodiscard]] virtual Error close(Millis timeout) = 0;
-  [[nodiscard]] virtual Error partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) = 0;
+  [[nodiscard]] virtual Status sendForFuture(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Status flush(Millis timeout) = 0;
+  [[nodiscard]] virtual Status initTransactions() = 0;
+  [[nodiscard]] virtual Status beginTransaction() = 0;
+  [[nodiscard]] virtual Status sendOffsetsToTransaction(const OffsetMap& offsets,
+                                                        const ConsumerGroupMetadata& group) = 0;
+  [[nodiscard]] virtual Status commitTransaction() = 0;
+  [[nodiscard]] virtual Status abortTransaction() = 0;
+  [[nodiscard]] virtual Status close(Millis timeout) = 0;
+  [[nodiscard]] virtual Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic) = 0;
   [[nodiscard]] virtual Metrics metrics() const = 0;
 
   // For event loops. If one of these returns an error, its callback never runs.
-  [[nodiscard]] virtual Error trySend(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Status trySend(const BytesRecord& record, SendCallback&& callback) = 0;
   /// Fails with WouldBlock until the topic's metadata has arrived. As after trySend(), whenWritable() waits for that.
-  [[nodiscard]] virtual Error tryPartitionCount(std::string_view topic, std::int32_t& count) = 0;
-  [[nodiscard]] virtual Error whenWritable(DoneCallback callback) = 0;
-  [[nodiscard]] virtual Error sendOrQueue(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Result<std::int32_t> tryPartitionCount(std::string_view topic) = 0;
+  [[nodiscard]] virtual Status whenWritable(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status sendOrQueue(const BytesRecord& record, SendCallback&& callback) = 0;
   /// For asyncSend(). Like sendOrQueue(), but a record that does not fit keeps its place in its topic's queue and waits
   /// for room. Until then its bytes belong to the operation, and do not count towards buffer.memory.
-  [[nodiscard]] virtual Error sendWhenRoom(const BytesRecord& record, SendCallback&& callback) = 0;
-  [[nodiscard]] virtual Error flushAsync(Millis timeout, DoneCallback callback) = 0;
-  [[nodiscard]] virtual Error initTransactionsAsync(DoneCallback callback) = 0;
-  [[nodiscard]] virtual Error sendOffsetsToTransactionAsync(const OffsetMap& offsets,
-                                                            const ConsumerGroupMetadata& group,
-                                                            DoneCallback callback) = 0;
-  [[nodiscard]] virtual Error commitTransactionAsync(DoneCallback callback) = 0;
-  [[nodiscard]] virtual Error abortTransactionAsync(DoneCallback callback) = 0;
-  [[nodiscard]] virtual Error closeAsync(Millis timeout, DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status sendWhenRoom(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Status flushAsync(Millis timeout, DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status initTransactionsAsync(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status sendOffsetsToTransactionAsync(const OffsetMap& offsets,
+                                                             const ConsumerGroupMetadata& group,
+                                                             DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status commitTransactionAsync(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status abortTransactionAsync(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Status closeAsync(Millis timeout, DoneCallback callback) = 0;
 
   /// Returns a number that changes whenever a transaction begins or ends.
   [[nodiscard]] virtual unsigned transactionNumber() const noexcept = 0;
@@ -123,8 +124,8 @@ enum class SendMode : std::uint8_t {
   WaitForRoom,  ///< asyncSend()
 };
 
-[[nodiscard]] [[gnu::always_inline]] inline Error sendAs(SendMode mode, ProducerBackend& backend,
-                                                         const BytesRecord& record, SendCallback&& callback) {
+[[nodiscard]] [[gnu::always_inline]] inline Status sendAs(SendMode mode, ProducerBackend& backend,
+                                                          const BytesRecord& record, SendCallback&& callback) {
   if (mode == SendMode::Block) return backend.send(record, std::move(callback));
   if (mode == SendMode::Refuse) return backend.trySend(record, std::move(callback));
   if (mode == SendMode::Queue) return backend.sendOrQueue(record, std::move(callback));
@@ -140,9 +141,9 @@ struct SendAccess {
   }
 };
 
-/// Validates the configuration and starts the I/O thread. Sets `backend` on success.
-[[nodiscard]] KLAMM_EXPORT Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
-                                                     std::unique_ptr<ProducerBackend>& backend);
+/// Validates the configuration and starts the I/O thread.
+[[nodiscard]] KLAMM_EXPORT Result<std::unique_ptr<ProducerBackend>> makeProducerBackend(
+    const Config& config, std::shared_ptr<Partitioner> partitioner);
 
 }  // namespace detail
 }  // namespace klamm

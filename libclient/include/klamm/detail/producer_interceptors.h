@@ -1,6 +1,7 @@
 #pragma once
 // Passes records through a producer's interceptors.
 
+#include <klamm/callback.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/detail/export.h>
 #include <klamm/detail/interceptor_chain.h>
@@ -9,7 +10,6 @@
 
 #include <atomic>
 #include <forward_list>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -34,7 +34,7 @@ class ProducerInterceptors {
   /// Passes the record through onSend(), then calls enqueue(record, headers, callback), which may add headers. Reports
   /// the result to onAcknowledgement() exactly once, also if `enqueue` throws or returns an error. Returns that error.
   template <class Enqueue>
-  Error send(const Record& original, SendCallback callback, Enqueue enqueue) const;
+  Status send(const Record& original, SendCallback callback, Enqueue enqueue) const;
 
   /// Closes the interceptors as soon as no record is pending.
   void close() noexcept;
@@ -56,7 +56,7 @@ class ProducerInterceptors {
     std::shared_ptr<const Chain> chain;
     SendCallback callback;
     HeaderList headers;
-    std::vector<std::function<void(const RecordMetadata&, const Error&)>> whenAcknowledged;
+    std::vector<Callback<void(const RecordMetadata&, const Error&)>> whenAcknowledged;
   };
 
   std::shared_ptr<const Chain> owner_;
@@ -73,7 +73,7 @@ ProducerInterceptors<K, V>::ProducerInterceptors(std::vector<std::shared_ptr<Int
 
 template <class K, class V>
 template <class Enqueue>
-Error ProducerInterceptors<K, V>::send(const Record& original, SendCallback callback, Enqueue enqueue) const {
+Status ProducerInterceptors<K, V>::send(const Record& original, SendCallback callback, Enqueue enqueue) const {
   const CancellationGuard noCancel;
   const std::shared_ptr<const Chain> chain = chain_.lock();
   if (!chain) {  // the closed producer rejects it
@@ -97,14 +97,14 @@ Error ProducerInterceptors<K, V>::send(const Record& original, SendCallback call
   };
   try {
     delivery->headers = record->headers;
-    Error refusal = enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
+    Status queued = enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
       if (error && !delivery->callback)
         logUnobservedFailure(delivery->chain->logging(), sent.topic, error, delivery->chain->loggedUnobserved);
       delivery->acknowledge(sent, error);
       if (delivery->callback) delivery->callback(sent, error);
     });
-    if (refusal) reportRefusal(refusal);
-    return refusal;
+    if (!queued) reportRefusal(queued.error());
+    return queued;
   } catch (...) {
     reportRefusal(currentExceptionAsError());
     throw;

@@ -1,7 +1,7 @@
 #pragma once
 // Connects the templates in klamm/serdes to the library, which knows neither their types nor their libraries.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 #include <klamm/serdes/schema_registry.h>

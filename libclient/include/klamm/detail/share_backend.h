@@ -1,6 +1,7 @@
 #pragma once
 // The share consumer without templates or exceptions. ShareConsumer and the C API build on it.
 
+#include <klamm/callback.h>
 #include <klamm/config.h>
 #include <klamm/detail/consumer_backend.h>
 #include <klamm/detail/export.h>
@@ -8,9 +9,9 @@
 #include <klamm/error.h>
 #include <klamm/metrics.h>
 #include <klamm/record.h>
+#include <klamm/result.h>
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -36,50 +37,48 @@ using AcknowledgedOffsets = std::map<TopicPartition, std::vector<std::int64_t>>;
 
 /// Receives the result of acknowledgements, one partition at a time. As in Java, the offsets include those that had no
 /// record, such as transaction markers.
-using AcknowledgementCommitCallback = std::function<void(const AcknowledgedOffsets&, const Error&)>;
+using AcknowledgementCommitCallback = Callback<void(const AcknowledgedOffsets&, const Error&)>;
 
 /// Receives the result of ShareConsumer::commitWithRetries().
-using AcknowledgementResultsCallback = std::function<void(const AcknowledgementResults&)>;
+using AcknowledgementResultsCallback = Callback<void(const AcknowledgementResults&)>;
 
 namespace detail {
 
-/// See ShareConsumer for the methods. A timeout of std::nullopt means default.api.timeout.ms. Outputs are set only on
-/// success. Threading: one thread at a time, except for wakeup() and metrics().
+/// See ShareConsumer for the methods. A timeout of std::nullopt means default.api.timeout.ms.
+/// Threading: one thread at a time, except for wakeup() and metrics().
 class KLAMM_EXPORT ShareConsumerBackend {
  public:
-  using Timeout = std::optional<Millis>;
+  using ApiTimeout = std::optional<Millis>;
 
   virtual ~ShareConsumerBackend() = default;
 
-  virtual Error subscribe(std::vector<std::string> topics) = 0;
-  virtual Error unsubscribe() = 0;
-  virtual Error subscription(std::vector<std::string>& out) = 0;
+  virtual Status subscribe(std::vector<std::string> topics) = 0;
+  virtual Status unsubscribe() = 0;
+  virtual Result<std::vector<std::string>> subscription() = 0;
   /// Fails with SerializationFailed if the decoder rejects the first record. `maxRecords` and `onlyTakes` must not be
   /// set in `options`.
-  virtual Error poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
-  virtual Error acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
-                            AcknowledgeType type) = 0;
-  virtual Error commitSync(Timeout timeout, AcknowledgementResults& out) = 0;
-  virtual Error commitAsync() = 0;
-  virtual Error setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) = 0;
-  virtual Error acquisitionLockTimeoutMs(std::optional<Millis>& out) = 0;
-  /// Appends to `out`.
-  virtual Error metrics(Metrics& out) = 0;
+  virtual Status poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
+  virtual Status acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
+                             AcknowledgeType type) = 0;
+  virtual Result<AcknowledgementResults> commitSync(ApiTimeout timeout) = 0;
+  virtual Status commitAsync() = 0;
+  virtual Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) = 0;
+  virtual Result<std::optional<Millis>> acquisitionLockTimeoutMs() = 0;
+  virtual Result<Metrics> metrics() = 0;
   virtual void wakeup() noexcept = 0;
   /// May follow closeAsync(), to shorten it.
-  virtual Error close(Millis timeout) = 0;
+  virtual Status close(Millis timeout) = 0;
 
   // For event loops. If one of these returns an error, its callback never runs.
-  virtual Error readyDescriptor(int& out) = 0;
+  virtual Result<int> readyDescriptor() = 0;
   /// Returns a pointer that expires when the consumer is destroyed. Call readyDescriptor() first.
   [[nodiscard]] virtual std::weak_ptr<const void> lifetime() const noexcept = 0;
-  virtual Error commitWithRetries(Timeout timeout, AcknowledgementResultsCallback callback) = 0;
-  virtual Error closeAsync(Millis timeout, DoneCallback callback) = 0;
+  virtual Status commitWithRetries(ApiTimeout timeout, AcknowledgementResultsCallback callback) = 0;
+  virtual Status closeAsync(Millis timeout, DoneCallback callback) = 0;
 };
 
-/// Creates the backend. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] KLAMM_EXPORT std::unique_ptr<ShareConsumerBackend> makeShareConsumerBackend(const Config& config,
-                                                                                          Error& error);
+/// Creates the backend. Fails if the configuration is invalid.
+[[nodiscard]] KLAMM_EXPORT Result<std::unique_ptr<ShareConsumerBackend>> makeShareConsumerBackend(const Config& config);
 
 }  // namespace detail
 }  // namespace klamm

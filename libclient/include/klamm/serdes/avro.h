@@ -14,7 +14,7 @@
 // Only a serializer that registers its schema parses it with AvroValidation::Strict.
 // Threading: the factories and their results are thread-safe.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/export.h>
 #include <klamm/detail/schema_serdes.h>

@@ -37,7 +37,7 @@
 //
 // Nothing here blocks.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/avro_shape.h>

@@ -1,10 +1,11 @@
 #pragma once
 // Avro data whose schema is not known at compile time.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>
+#include <klamm/detail/formatters.h>
 
 #include <concepts>
 #include <cstddef>
@@ -153,7 +154,10 @@ class KLAMM_EXPORT AvroValue {
   std::shared_ptr<detail::AvroNames> names_;
 };
 
-/// Prints toString().
+/// Prints toString(). So does std::format.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const AvroValue& value);
 
 }  // namespace klamm
+
+template <std::same_as<char> Char>
+struct std::formatter<klamm::AvroValue, Char> : klamm::detail::StandardFormatter<Char> {};

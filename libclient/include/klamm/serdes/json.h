@@ -3,7 +3,7 @@
 // accepts. schema_registry.h describes when serializers and deserializers block and what they throw.
 // Threading: the factories and their results are thread-safe.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/detail/schema_serdes.h>
 #include <klamm/json_codec.h>

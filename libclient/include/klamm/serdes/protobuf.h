@@ -4,7 +4,7 @@
 // describes when their results block and what they throw.
 // Threading: the factories and their results are thread-safe.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/descriptor.pb.h>

@@ -1,7 +1,7 @@
 #pragma once
 // A schema as a Schema Registry stores it.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <compare>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 // A client of a Schema Registry. Link klamm::serdes. docs/config/serdes.md lists the keys.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/config.h>
 #include <klamm/detail/export.h>

@@ -5,7 +5,6 @@
 
 #include <array>
 #include <climits>
-#include <clocale>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
@@ -17,7 +16,6 @@
 #ifdef __APPLE__
 #include <crt_externs.h>
 #include <mach-o/dyld.h>
-#include <xlocale.h>
 #endif
 
 namespace klamm::platform {
@@ -65,11 +63,6 @@ const char* trustedVariable(const char* name) noexcept {
   if (::issetugid() != 0) return nullptr;
 #endif
   return ::getuid() == ::geteuid() && ::getgid() == ::getegid() ? std::getenv(name) : nullptr;
-}
-
-double strtodInCLocale(const char* text, char** end) noexcept {
-  static const locale_t locale = ::newlocale(LC_ALL_MASK, "C", nullptr);  // built in, so this allocates nothing
-  return ::strtod_l(text, end, locale);
 }
 
 // POSIX has no form of the next three, so each system uses its own.

@@ -34,7 +34,5 @@ struct CoarseClocks {
 void nameThread(const std::string& name);
 /// Discards a pending SIGPIPE without waiting. The calling thread must have blocked that signal.
 void discardSigpipe() noexcept;
-/// Calls strtod() with a point as the decimal separator, whatever the program's locale is.
-[[nodiscard]] double strtodInCLocale(const char* text, char** end) noexcept;
 
 }  // namespace klamm::platform

@@ -1,10 +1,9 @@
 #include "client/config/checked_config.h"
 
-#include <fmt/format.h>
-
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "client/config/config_table.h"
 #include "client/config/foreign_keys.h"
 #include "client/config/librdkafka_keys.h"
@@ -34,7 +33,7 @@ Error withSource(const Error& invalid, std::string_view name, const ConfigEntrie
   for (const auto& [source, value] : given) {
     const ForeignKey* key = findForeignKey(source);
     if (key != nullptr && key->isRenamed() && key->target == name)
-      return {invalid.code(), fmt::format("{} (set by {})", invalid.context(), source)};
+      return {invalid.code(), formatted("{} (set by {})", invalid.context(), source)};
   }
   return invalid;
 }

@@ -1,9 +1,8 @@
 #include "client/config/client_config.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/text.h"
 #include "client/config/config_table.h"
@@ -106,7 +105,7 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.canonicalBootstrap = usesCanonicalNames(config);
   settings.clientId = config.get(key::clientId, client);
   if (settings.clientId.empty()) settings.clientId = defaultClientId;
-  settings.threadName = fmt::format("klamm-{}-{}", threadKind(client), settings.clientId);
+  settings.threadName = formatted("klamm-{}-{}", threadKind(client), settings.clientId);
   settings.requestTimeout = config.get(key::requestTimeoutMs, client);
   settings.reconnectBackoff = config.get(key::reconnectBackoffMs, client);
   settings.reconnectBackoffMax = config.get(key::reconnectBackoffMaxMs, client);

@@ -1,7 +1,6 @@
 #include "client/config/client_settings.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/text.h"
 #include "net/address.h"
 
@@ -10,8 +9,8 @@ namespace {
 
 constexpr std::uint16_t kDefaultPort = 9092;
 
-tl::unexpected<Error> invalid(std::string_view item, std::string_view reason) {
-  return fail(ErrorCode::InvalidClientConfig, fmt::format("bootstrap.servers: '{}' {}", item, reason));
+std::unexpected<Error> invalid(std::string_view item, std::string_view reason) {
+  return fail(ErrorCode::InvalidClientConfig, formatted("bootstrap.servers: '{}' {}", item, reason));
 }
 
 /// Returns true if the last colon starts a port, as in "a:1" and "::1:9092", and is not part of an IPv6 address.

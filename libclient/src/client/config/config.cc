@@ -1,7 +1,8 @@
-#include <fmt/format.h>
 #include <klamm/config.h>
 
 #include "base/config_providers.h"
+#include "base/float_text.h"
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/properties.h"
 #include "base/text.h"
@@ -23,7 +24,7 @@ std::string durationText(std::string_view name, Millis duration) {
   const bool inSeconds = name.ends_with(".seconds");
   if (inSeconds && duration.count() % 1000 == 0) return std::to_string(duration.count() / 1000);
   throwError({ErrorCode::InvalidClientConfig,
-              fmt::format("{} {}", name, inSeconds ? "must be whole seconds" : "does not take a duration")});
+              formatted("{} {}", name, inSeconds ? "must be whole seconds" : "does not take a duration")});
 }
 
 }  // namespace
@@ -34,7 +35,7 @@ std::string configText(bool value) { return value ? "true" : "false"; }
 std::string configText(std::int16_t value) { return std::to_string(value); }
 std::string configText(std::int32_t value) { return std::to_string(value); }
 std::string configText(std::int64_t value) { return std::to_string(value); }
-std::string configText(double value) { return fmt::format("{}", value); }
+std::string configText(double value) { return shortestText(value); }
 std::string configText(Millis value) { return std::to_string(value.count()); }
 std::string configText(Acks value) { return value == Acks::All ? "all" : std::to_string(static_cast<int>(value)); }
 std::string configText(const std::string& value) { return value; }
@@ -88,7 +89,7 @@ Config Config::fromFile(const std::string& path) {
 
 Config& Config::set(std::string_view name, const ConfigValue& value) & {
   if (!value.text_ && !value.duration_)
-    throwError({ErrorCode::InvalidClientConfig, fmt::format("the value of {} is a null pointer", name)});
+    throwError({ErrorCode::InvalidClientConfig, formatted("the value of {} is a null pointer", name)});
   throwIfError(trySet(name, value.duration_ ? durationText(trimmed(name), *value.duration_) : *value.text_));
   return *this;
 }
@@ -137,7 +138,7 @@ Error Config::tryLoad(const std::string& path) {
   Problems problems;
   for (const Properties::Entry& entry : loaded->entries()) {
     if (const Error error = trySet(entry.key, entry.value)) {
-      problems.add(fmt::format("{}:{}: {}", path, entry.line, error.context()));
+      problems.add(formatted("{}:{}: {}", path, entry.line, error.context()));
     }
   }
   const Status valid = problems.status();

@@ -1,11 +1,10 @@
 #include "client/config/config_table.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 #include <vector>
 
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/text.h"
 #include "client/config/foreign_keys.h"
@@ -49,7 +48,7 @@ Status checkForeign(const ForeignKey& key, const Config& config, std::string_vie
                     const Log& log) {
   if (key.action == KeyAction::Refuse && key.isFor(client) && !isReplaced(key, config)) {
     return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("{} is a librdkafka key that cannot be ignored safely; {}", name, key.advice));
+                formatted("{} is a librdkafka key that cannot be ignored safely; {}", name, key.advice));
   }
   if (key.action == KeyAction::Refuse || key.action == KeyAction::Ignore)
     log.warn("librdkafka's key {} is ignored; {}", name, key.advice);
@@ -70,7 +69,7 @@ Status checkSpelling(std::string_view name) {
   const std::string_view key = rest.substr(0, rest.find_first_not_of(kKeyCharacters));
   if (key == name || (findConfig(key) == nullptr && findForeignKey(key) == nullptr)) return {};
   return fail(ErrorCode::InvalidClientConfig,
-              fmt::format("the key {0} has other characters attached, perhaps invisible ones: write {0}=VALUE", key));
+              formatted("the key {0} has other characters attached, perhaps invisible ones: write {0}=VALUE", key));
 }
 
 void logUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
@@ -99,7 +98,7 @@ void logUnknown(const Config& config, std::string_view name, ClientKind client, 
   const bool isKey = name.size() <= 100 && name.find_first_of(": ") == std::string_view::npos &&
                      (!nearest.empty() || config.find(name)->find_first_not_of('=') != std::string::npos);
   log.warn("unknown configuration key {} is ignored{}", isKey ? name : "[hidden]",
-           nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest));
+           nearest.empty() ? "" : formatted("; did you mean {}?", nearest));
 }
 
 /// A key whose value is a Java class name, and what to use instead.

@@ -1,12 +1,11 @@
 #include "client/config/librdkafka_keys.h"
 
-#include <fmt/format.h>
-
 #include <cmath>
 #include <cstdint>
 #include <functional>
 #include <string_view>
 
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/text.h"
 #include "client/config/config_table.h"
@@ -75,7 +74,7 @@ class KeyTranslator {
     return value;
   }
   void conflict(std::string_view theirs, std::string_view kafkas) {
-    problems_.add(fmt::format("{} conflicts with {}: remove one", theirs, kafkas));
+    problems_.add(formatted("{} conflicts with {}: remove one", theirs, kafkas));
   }
 
   void normalizeValues() {
@@ -103,7 +102,7 @@ class KeyTranslator {
       else if (key->action == KeyAction::Alias)
         conflict(name, target);
       else
-        warnings_.push_back(fmt::format("librdkafka's key {} is ignored; {} takes precedence", name, target));
+        warnings_.push_back(formatted("librdkafka's key {} is ignored; {} takes precedence", name, target));
     }
     if (sources.contains("max.request.size")) limitBatchSize();
     if (has("transactional.id")) return;  // max.block.ms would also limit the calls of a transaction
@@ -125,7 +124,7 @@ class KeyTranslator {
     if (!validateSetting(target, value) && validateSetting(target, lowerCase(value))) return lowerCase(value);
     const auto number = parseDecimal<double>(value);
     if (!number || *number < 0) return value;
-    if (target == "linger.ms") return fmt::format("{:.0f}", std::floor(*number));
+    if (target == "linger.ms") return formatted("{:.0f}", std::floor(*number));
     const bool exceedsIdempotence = target == "max.in.flight.requests.per.connection" && *number > 5;
     return exceedsIdempotence && word("enable.idempotence") != "false" ? "5" : value;
   }
@@ -133,9 +132,9 @@ class KeyTranslator {
   void setFrom(std::string_view source, const std::string& target, const std::string& value) {
     entries_[target] = value;
     if (target == "delivery.timeout.ms") entries_["message.timeout.ms"] = value;  // lifts Java's lower limit
-    if (text(kExpandedKeys).find(fmt::format("{},", source)) == std::string::npos) return;
+    if (text(kExpandedKeys).find(formatted("{},", source)) == std::string::npos) return;
     std::string& expanded = entries_[std::string(kExpandedKeys)];
-    if (expanded.find(fmt::format(",{},", target)) == std::string::npos) expanded += target + ',';
+    if (expanded.find(formatted(",{},", target)) == std::string::npos) expanded += target + ',';
   }
 
   /// Someone who forgets security.protocol would send in plaintext. Someone who sets it may switch between clusters.
@@ -150,16 +149,16 @@ class KeyTranslator {
       if (counts) unused.append(unused.empty() ? "" : ", ").append(key);
     }
     if (!unused.empty() && protocol.empty())
-      problems_.add(fmt::format(
+      problems_.add(formatted(
           "security.protocol is not set, so {} would be ignored: set it to SSL, SASL_SSL, SASL_PLAINTEXT or PLAINTEXT",
           unused));
     else if (!unused.empty())
-      warnings_.push_back(fmt::format("security.protocol does not use {}", unused));
+      warnings_.push_back(formatted("security.protocol does not use {}", unused));
 
     // In Java, the prefix is just a listener's name.
     for (const char* key : {"bootstrap.servers", "bootstrap.controllers", "metadata.broker.list"}) {
       if (protocol.ends_with("ssl") || word(key).find("ssl://") == std::string::npos) continue;
-      std::string problem = fmt::format("a prefix in {} does not select TLS: set security.protocol", key);
+      std::string problem = formatted("a prefix in {} does not select TLS: set security.protocol", key);
       if (protocol.empty())
         problems_.add(std::move(problem));
       else
@@ -213,7 +212,7 @@ class KeyTranslator {
     }
     if (has("sasl.jaas.config") || (options.empty() && !(asksForKerberos && logsIn))) return;
     if (module == kKerberosModule) addKerberosDefaults(options);
-    std::string jaas = fmt::format("{} required", module);
+    std::string jaas = formatted("{} required", module);
     for (const auto& [name, value] : options)
       jaas += ' ' + security::jaasQuoted(name) + '=' + security::jaasQuoted(value);
     entries_["sasl.jaas.config"] = jaas + ';';
@@ -223,9 +222,9 @@ class KeyTranslator {
   void reportOtherMechanism(const ForeignKey& key) {
     const std::string_view needed = mechanismsOf(moduleOf(key));
     if (has("sasl.mechanism"))
-      warnings_.push_back(fmt::format("librdkafka's key {} is ignored; it needs sasl.mechanism={}", key.names, needed));
+      warnings_.push_back(formatted("librdkafka's key {} is ignored; it needs sasl.mechanism={}", key.names, needed));
     else
-      problems_.add(fmt::format("{} needs sasl.mechanism={}", key.names, needed));
+      problems_.add(formatted("{} needs sasl.mechanism={}", key.names, needed));
   }
 
   ConfigEntries optionsOf(const ForeignKey& key, const std::string& value) {
@@ -234,7 +233,7 @@ class KeyTranslator {
     for (const std::string& pair : splitList(value)) {
       const std::size_t equals = pair.find('=');
       if (equals == std::string::npos)
-        problems_.add(fmt::format("{} must have the form NAME=VALUE,NAME=VALUE", key.names));
+        problems_.add(formatted("{} must have the form NAME=VALUE,NAME=VALUE", key.names));
       else
         options[std::string(key.target) + pair.substr(0, equals)] = pair.substr(equals + 1);
     }

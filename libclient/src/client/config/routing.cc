@@ -1,7 +1,5 @@
 #include "client/config/routing.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -9,7 +7,9 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/text.h"
+#include "base/url.h"
 
 namespace klamm::client {
 namespace {
@@ -32,42 +32,39 @@ Result<net::Route::AddressMap> parseAddressMap(std::string_view list) {
     const auto to = equals == std::string::npos ? std::nullopt : hostAndPort(entry.substr(equals + 1));
     if (!from || !to || to->host.find('=') != std::string::npos) {
       return fail(ErrorCode::InvalidClientConfig,
-                  fmt::format("klamm.address.map: entry {} is not in the form HOST:PORT=HOST:PORT", map.size() + 1));
+                  formatted("klamm.address.map: entry {} is not in the form HOST:PORT=HOST:PORT", map.size() + 1));
     }
     const auto firstEntry = seen.emplace(lowerCase(from->toString()), to->toString()).first;
     if (firstEntry->second != to->toString()) {
       return fail(ErrorCode::InvalidClientConfig,
-                  fmt::format("klamm.address.map: entry {} maps an address for the second time", map.size() + 1));
+                  formatted("klamm.address.map: entry {} maps an address for the second time", map.size() + 1));
     }
     map.emplace_back(*from, *to);
   }
   return map;
 }
 
-Result<net::Proxy> parseProxy(std::string_view url) {
+Result<net::Proxy> parseProxy(std::string_view text) {
   const auto invalidProxy = [](std::string_view rule) {
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("klamm.proxy=[hidden] is invalid: {}", rule));
+    return fail(ErrorCode::InvalidClientConfig, formatted("klamm.proxy=[hidden] is invalid: {}", rule));
   };
-  const std::size_t schemeEnd = url.find("://");
-  const std::string scheme = schemeEnd == std::string_view::npos ? "" : lowerCase(url.substr(0, schemeEnd));
+  const Url url = Url::parse(text, Url::Password::Raw);
+  const std::string scheme = url.hasAuthority ? lowerCase(url.scheme) : "";
   if (scheme != "socks5" && scheme != "socks5h" && scheme != "http")
     return invalidProxy("it must start with socks5:// or http://");
   net::Proxy proxy{scheme == "http" ? net::Proxy::Protocol::Http : net::Proxy::Protocol::Socks5};
-  url.remove_prefix(schemeEnd + 3);
-  if (const std::size_t at = url.rfind('@'); at != std::string_view::npos) {
-    const std::size_t colon = std::min(url.find(':'), at);
-    proxy.user = urlDecoded(url.substr(0, colon));
-    if (colon < at) proxy.password = urlDecoded(url.substr(colon + 1, at - colon - 1));
-    url.remove_prefix(at + 1);
+  if (url.userInfo) {
+    const std::size_t colon = url.userInfo->find(':');
+    proxy.user = urlDecoded(url.userInfo->substr(0, colon));
+    if (colon != std::string::npos) proxy.password = urlDecoded(url.userInfo->substr(colon + 1));
     if (proxy.user.empty()) return invalidProxy("it has no user before the @");
   }
   if (scheme == "http" && proxy.user.find(':') != std::string::npos)
     return invalidProxy("the user of an HTTP proxy cannot contain a colon");
   if (scheme != "http" && std::max(proxy.user.size(), proxy.password.size()) > 255)
     return invalidProxy("SOCKS5 limits the user and the password to 255 bytes each");
-  if (url.ends_with('/')) url.remove_suffix(1);
-  const auto address = hostAndPort(url);
-  if (!address) return invalidProxy("it must end with HOST:PORT");
+  const auto address = hostAndPort(url.address());
+  if (!address || url.path.size() > 1 || url.query || url.fragment) return invalidProxy("it must end with HOST:PORT");
   proxy.address = *address;
   return proxy;
 }
@@ -105,7 +102,7 @@ Status applyCanonicalNames(ClientSettings& settings, const Log& log, const net::
       } else if (const auto addresses = lookUp(given.host, given.port)) {
         for (const net::SocketAddress& address : *addresses) add({nameOf(address), given.port});
       } else {
-        failures += fmt::format("{}cannot resolve {}", failures.empty() ? "" : "; ", addresses.error().context());
+        failures += formatted("{}cannot resolve {}", failures.empty() ? "" : "; ", addresses.error().context());
       }
     }
     if (canonical.empty() && systemClock().now() < deadline) {
@@ -133,8 +130,8 @@ std::string sharedAddressWarning(const ClientSettings& settings, const std::vect
     const std::string key = lowerCase(destination.toString() + " " + (settings.tls ? node.host : ""));
     const auto [owner, isFirst] = owners.try_emplace(key, Owner{node.id, isMapped});
     if (isFirst || (!isMapped && !owner->second.isMapped)) continue;
-    return fmt::format("klamm.address.map sends nodes {} and {} to {}: each broker needs its own address",
-                       owner->second.node, node.id, destination.toString());
+    return formatted("klamm.address.map sends nodes {} and {} to {}: each broker needs its own address",
+                     owner->second.node, node.id, destination.toString());
   }
   return {};
 }

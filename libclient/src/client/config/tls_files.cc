@@ -1,7 +1,6 @@
 #include "client/config/tls_files.h"
 
 #include <dirent.h>
-#include <fmt/format.h>
 
 #include <filesystem>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <utility>
 
 #include "base/config_providers.h"
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/read_file.h"
 #include "base/text.h"
@@ -44,14 +44,14 @@ Result<std::string> readHashedDirectory(const std::string& path) {
   }
   std::string all;
   for (const std::string& name : names) {
-    const std::string file = fmt::format("{}/{}", path, name);
+    const std::string file = formatted("{}/{}", path, name);
     std::error_code error;
     if (!std::filesystem::is_regular_file(file, error)) continue;  // such as the link to a removed certificate
     KLAMM_TRY_ASSIGN(const std::string text, readFile(file, ErrorCode::InvalidClientConfig, kMaxTlsFileMiB));
     all.append(text).append("\n");
   }
   if (!all.empty()) return all;
-  return fail(ErrorCode::InvalidClientConfig, fmt::format("{} has no hashed certificates: run openssl rehash", path));
+  return fail(ErrorCode::InvalidClientConfig, formatted("{} has no hashed certificates: run openssl rehash", path));
 }
 
 Result<std::string> readLocation(std::string_view key, const std::string& path) {
@@ -62,9 +62,9 @@ Result<std::string> readLocation(std::string_view key, const std::string& path) 
                   : readFile(path, ErrorCode::InvalidClientConfig, kMaxTlsFileMiB);
   if (text && trimmed(*text).empty()) text = fail(ErrorCode::InvalidClientConfig, path + " is empty");
   if (text && text->find("-----BEGIN ") == std::string::npos)
-    text = fail(ErrorCode::InvalidClientConfig, fmt::format("{} is not PEM text; {}", path, net::kPemAdvice));
+    text = fail(ErrorCode::InvalidClientConfig, formatted("{} is not PEM text; {}", path, net::kPemAdvice));
   if (text) return text;
-  return fail(ErrorCode::InvalidClientConfig, fmt::format("{}: {}", key, text.error().context()));
+  return fail(ErrorCode::InvalidClientConfig, formatted("{}: {}", key, text.error().context()));
 }
 
 /// Returns the bytes of all files. Never opens a pipe, which would block or take someone else's data.
@@ -75,7 +75,7 @@ Result<std::string> readAllLocations(const ConfigEntries& keys) {
     if (path.empty()) continue;
     std::error_code error;
     if (std::filesystem::is_other(path, error))
-      return fail(ErrorCode::InvalidClientConfig, fmt::format("{}: {} is not a regular file", key, path));
+      return fail(ErrorCode::InvalidClientConfig, formatted("{}: {} is not a regular file", key, path));
     KLAMM_TRY_ASSIGN(const std::string bytes, readLocation(key, path));
     all += bytes;
   }
@@ -89,7 +89,7 @@ Result<net::TlsSettings> readTlsSettings(ConfigEntries keys) {
     const std::string path = locationIn(keys, key);
     if (path.empty()) return {};
     problems.take(readLocation(key, path), keys[kafkas]);
-    return fmt::format("{}={}", key, path);
+    return formatted("{}={}", key, path);
   };
   const std::string authority = inlineFile(kCaLocation, "ssl.truststore.certificates");
   const std::string certificate = inlineFile("ssl.certificate.location", "ssl.keystore.certificate.chain");
@@ -106,8 +106,8 @@ Result<net::TlsSettings> readTlsSettings(ConfigEntries keys) {
                    net::tlsSettings(lookUp, net::TlsRole::Client, ErrorCode::InvalidClientConfig));
   if (!authority.empty()) settings.trustedFrom = authority;
   if (!certificate.empty() || !key.empty()) {
-    settings.keyFrom = fmt::format("{}, {}", certificate.empty() ? "ssl.keystore.certificate.chain" : certificate,
-                                   key.empty() ? "ssl.keystore.key" : key);
+    settings.keyFrom = formatted("{}, {}", certificate.empty() ? "ssl.keystore.certificate.chain" : certificate,
+                                 key.empty() ? "ssl.keystore.key" : key);
   }
   return settings;
 }

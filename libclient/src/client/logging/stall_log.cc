@@ -1,13 +1,12 @@
 #include "client/logging/stall_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <new>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 
 namespace klamm::client {
@@ -17,14 +16,14 @@ constexpr std::size_t kSubjectsNamed = 3;
 
 std::string subjectText(StallLog::Subject subject, std::int64_t offset) {
   std::string text = printableText(subject.name);
-  if (subject.partition >= 0) text += fmt::format("-{}", subject.partition);
-  if (offset >= 0) text += fmt::format(" at offset {}", offset);
+  if (subject.partition >= 0) text += formatted("-{}", subject.partition);
+  if (offset >= 0) text += formatted(" at offset {}", offset);
   return text;
 }
 
 std::string stallCause(const Error& error, std::int32_t node) {
   const std::string cause = printableText(error ? error.message() : error.context(), 1000);
-  return node < 0 ? cause : fmt::format("broker {}: {}", node, cause);
+  return node < 0 ? cause : formatted("broker {}: {}", node, cause);
 }
 
 /// Returns what to check for an error whose description does not say it.
@@ -98,7 +97,7 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   TimePoint& quietUntil = quietUntil_[stall.code];
   if (now < quietUntil) return;
   quietUntil = now + kRepeatInterval;
-  const std::string duration = now > *start ? fmt::format(" for {} s", wholeSeconds(now - *start)) : "";
+  const std::string duration = now > *start ? formatted(" for {} s", wholeSeconds(now - *start)) : "";
   log_.warn("cannot {} {}{}: {}{}{}{}", options_.activity, summarize(stall), duration, stallCause(error, details.node),
             adviceFor(stall.code), options_.advice.empty() ? "" : "; ", options_.advice);
 }
@@ -123,7 +122,7 @@ std::string StallLog::summarize(const Stall& stall) {
     ++count;
     if (count <= kSubjectsNamed) text += (count == 1 ? "" : ", ") + subjectText(key, other.offset);
   }
-  return count <= kSubjectsNamed ? text : fmt::format("{} and {} more", text, count - kSubjectsNamed);
+  return count <= kSubjectsNamed ? text : formatted("{} and {} more", text, count - kSubjectsNamed);
 }
 
 void StallLog::end(Subject subject, std::optional<TimePoint> recoveredAt) noexcept {

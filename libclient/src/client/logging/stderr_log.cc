@@ -1,12 +1,12 @@
 #include "client/logging/stderr_log.h"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <iterator>
 #include <utility>
 
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/never_destroyed.h"
 #include "base/peer_text.h"
@@ -56,7 +56,7 @@ std::string RepeatFilter::pass(std::string_view line, TimePoint now) {
   }
   history.quietUntil = now + kPause;
   const int suppressed = std::exchange(history.suppressed, 0);
-  return suppressed == 0 ? std::string(line) : fmt::format("{} (repeated {} more times)", line, suppressed);
+  return suppressed == 0 ? std::string(line) : formatted("{} (repeated {} more times)", line, suppressed);
 }
 
 std::optional<LogLevel> parseLogLevel(std::string_view text) {
@@ -73,7 +73,7 @@ std::optional<LogLevel> requestedLogLevel() {
     if (text == nullptr || *text == '\0') return std::nullopt;
     const auto parsed = parseLogLevel(text);
     if (!parsed)
-      writeWhole(fmt::format("klamm: KLAMM_LOG={} is ignored: use debug, info, warn or error\n", printableText(text)));
+      writeWhole(formatted("klamm: KLAMM_LOG={} is ignored: use debug, info, warn or error\n", printableText(text)));
     return parsed;
   }();
   return level;
@@ -85,8 +85,8 @@ void writeToStderr(LogLevel level, std::string_view line, std::string_view clien
   if (text.empty()) return;
   std::string client = clientId.empty() ? "" : printableText(clientId) + ": ";
   if (text.starts_with(client)) client.clear();  // the line of a request would name its client twice
-  writeWhole(fmt::format("klamm: {}Z {}: {}{}\n", dateTimeText(systemClock().wallMillis(), 3).value_or(""),
-                         kLevelNames[static_cast<std::size_t>(level)], client, text));
+  writeWhole(formatted("klamm: {}Z {}: {}{}\n", dateTimeText(systemClock().wallMillis(), 3).value_or(""),
+                       kLevelNames[static_cast<std::size_t>(level)], client, text));
 }
 
 Log stderrLog(std::string clientId) {

@@ -12,14 +12,13 @@
 
 #include "client/metadata/coordinator_driver.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "protocol/field_versions.h"
@@ -28,7 +27,7 @@ namespace klamm::client {
 namespace {
 
 std::string coordinatedName(CoordinatorType type, const std::string& key) {
-  return fmt::format("{} '{}'", type == CoordinatorType::Group ? "group" : "transactional id", key);
+  return formatted("{} '{}'", type == CoordinatorType::Group ? "group" : "transactional id", key);
 }
 
 }  // namespace
@@ -141,7 +140,7 @@ void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
   // The network ignores an invalid address. The waiters could send nothing to that node, so ask again.
   if (!network_.node(node.id)) {
     onFailed(key, Error(ErrorCode::CoordinatorNotAvailable,
-                        fmt::format("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
+                        formatted("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
     return;
   }
 

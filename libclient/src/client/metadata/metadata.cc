@@ -1,12 +1,11 @@
 #include "client/metadata/metadata.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "client/errors/cause.h"
 
@@ -62,12 +61,12 @@ std::vector<PartitionInfo> ClusterSnapshot::partitionInfos(std::string_view name
 std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& partition) {
   const TopicMetadata* topic = cluster.topic(partition.topic);
   if (topic == nullptr) return {};
-  if (topic->error == ErrorCode::UnknownTopicOrPartition) return fmt::format("topic '{}' does not exist", topic->name);
-  if (topic->error != ErrorCode::None) return fmt::format("topic '{}': {}", topic->name, errorSentence(topic->error));
+  if (topic->error == ErrorCode::UnknownTopicOrPartition) return formatted("topic '{}' does not exist", topic->name);
+  if (topic->error != ErrorCode::None) return formatted("topic '{}': {}", topic->name, errorSentence(topic->error));
   const PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
   if (known == nullptr) {
-    return fmt::format("topic '{}' has {} partitions and no partition {}", topic->name, topic->partitions.size(),
-                       partition.partition);
+    return formatted("topic '{}' has {} partitions and no partition {}", topic->name, topic->partitions.size(),
+                     partition.partition);
   }
   return known->leader < 0 ? partition.toString() + " has no leader" : std::string();
 }

@@ -1,10 +1,11 @@
-#include <fmt/format.h>
 #include <klamm/prometheus.h>
 
 #include <cmath>
 #include <map>
 #include <string_view>
 
+#include "base/float_text.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -51,7 +52,7 @@ std::string toPrometheus(const Metrics& metrics) {
   for (const Metric& metric : metrics) {
     std::string_view group = metric.group;
     if (group.ends_with(kGroupSuffix)) group.remove_suffix(kGroupSuffix.size());
-    std::string name = prometheusName(fmt::format("kafka_{}_{}", group, metric.name));
+    std::string name = prometheusName(formatted("kafka_{}_{}", group, metric.name));
     double value = metric.value;
     if (name.ends_with(kNanosecondsSuffix)) {  // promtool rejects this unit
       name.replace(name.size() - kNanosecondsSuffix.size(), kNanosecondsSuffix.size(), "_seconds_total");
@@ -59,14 +60,13 @@ std::string toPrometheus(const Metrics& metrics) {
     }
     std::string labels = prometheusLabels(metric);
     const int earlier = seen[{name, labels}]++;
-    if (earlier > 0) labels += fmt::format("duplicate=\"{}\",", earlier);
+    if (earlier > 0) labels += formatted("duplicate=\"{}\",", earlier);
     if (!labels.empty()) labels.pop_back();
-    if (!std::isnan(value)) samples[name] += fmt::format("{}{{{}}} {}\n", name, labels, value);
+    if (!std::isnan(value)) samples[name] += formatted("{}{{{}}} {}\n", name, labels, shortestText(value));
   }
   std::string page;
   for (const auto& [name, lines] : samples) {
-    page +=
-        fmt::format("# HELP {0} A metric of a Kafka client.\n# TYPE {0} {1}\n{2}", name, prometheusType(name), lines);
+    page += formatted("# HELP {0} A metric of a Kafka client.\n# TYPE {0} {1}\n{2}", name, prometheusType(name), lines);
   }
   return page;
 }

@@ -1,7 +1,6 @@
 #include "client/network/advertised_address.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "net/route.h"
 
@@ -23,16 +22,16 @@ bool suggestsWrongAddress(const Error& reason) noexcept {
 }
 
 std::string explainAdvertised(std::string_view responder, std::string_view advertised, const Error& reason) {
-  const std::string start = fmt::format("{} responds, but advertises {}", responder, advertised);
+  const std::string start = formatted("{} responds, but advertises {}", responder, advertised);
   if (reason.code() == ErrorCode::RebootstrapRequired)
     return start + ", where another broker responds: fix advertised.listeners or klamm.address.map";
   const std::string cause = causeWithoutAddress(advertised, reason);
   if (cause.starts_with(net::Route::kMappedTo))
-    return fmt::format("{}, which cannot be reached ({}): check klamm.address.map and the port forward", start, cause);
+    return formatted("{}, which cannot be reached ({}): check klamm.address.map and the port forward", start, cause);
   constexpr std::string_view kRemedy = "fix advertised.listeners or set klamm.address.map";
   if (reason.code() == ErrorCode::ResolveFailed || cause.find(kCannotResolve) != std::string::npos)
-    return fmt::format("{}, which does not resolve: {}", start, kRemedy);
-  return fmt::format("{}, which cannot be reached ({}): if that broker is running, {}", start, cause, kRemedy);
+    return formatted("{}, which does not resolve: {}", start, kRemedy);
+  return formatted("{}, which cannot be reached ({}): if that broker is running, {}", start, cause, kRemedy);
 }
 
 }  // namespace klamm::client

@@ -1,7 +1,6 @@
 #include "client/network/bootstrap_resolution.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "client/errors/cause.h"
 
 namespace klamm::client {
@@ -12,8 +11,8 @@ void BootstrapResolution::onUnresolved(NodeId node, TimePoint now, const Error& 
   unresolved_.insert(node);
   if (unresolved_.size() < count_ || now - *since_ < timeout_) return;
   failure_ = Error(ErrorCode::BootstrapResolutionFailed,
-                   fmt::format("{} (tried for {} ms, bootstrap.resolve.timeout.ms)", causeOf(reason),
-                               std::chrono::duration_cast<std::chrono::milliseconds>(timeout_).count()));
+                   formatted("{} (tried for {} ms, bootstrap.resolve.timeout.ms)", causeOf(reason),
+                             std::chrono::duration_cast<std::chrono::milliseconds>(timeout_).count()));
 }
 
 }  // namespace klamm::client

@@ -17,8 +17,6 @@
 
 #include "client/network/broker_connection.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <limits>
 #include <new>
@@ -26,6 +24,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "client/network/advertised_address.h"
@@ -55,9 +54,8 @@ constexpr std::int16_t kSafeApiVersions = 3;
 Error noResponse() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
 
 Error withLoginAdvice(const Error& reason, const ClientSettings& settings) {
-  return {reason.code(),
-          fmt::format("{} at the first request; if the broker requires a login, set security.protocol={}",
-                      causeOf(reason), settings.tls ? "SASL_SSL" : "SASL_PLAINTEXT")};
+  return {reason.code(), formatted("{} at the first request; if the broker requires a login, set security.protocol={}",
+                                   causeOf(reason), settings.tls ? "SASL_SSL" : "SASL_PLAINTEXT")};
 }
 
 /// Returns the error of the calls on a connection that was lost for this reason.
@@ -432,7 +430,7 @@ void BrokerConnection::startConnecting(FailedCalls& failedCalls) {
   const auto endpoint = owner_.endpointOf(node_, channel_);
   // The broker has left the metadata while these calls waited, so there is no address to try.
   if (!endpoint) {
-    giveUpWaiting(Error(ErrorCode::NetworkException, fmt::format("node {} is not known", node_)), failedCalls);
+    giveUpWaiting(Error(ErrorCode::NetworkException, formatted("node {} is not known", node_)), failedCalls);
     return;
   }
 
@@ -988,7 +986,7 @@ std::unique_ptr<Call> BrokerConnection::takeOldestCall() {
   return call;
 }
 
-/// Allocates nothing, because it also ends a client that has run out of memory.
+/// It also ends a client that has run out of memory, so a call that fails to allocate does not stop the others.
 void BrokerConnection::shutDown(const Error& reason) {
   {
     MutexLock lock(mutex_);

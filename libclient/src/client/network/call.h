@@ -133,13 +133,13 @@ class TypedCall : public Call {
   [[nodiscard]] Result<BufferChain> encode(std::int16_t version, std::int32_t correlationId,
                                            const ClientId& clientId) final {
     auto built = request(version);
-    if (!built) return tl::unexpected<Error>(built.error());
+    if (!built) return std::unexpected<Error>(built.error());
     return protocol::encodeRequest(**built, version, correlationId, clientId);
   }
   [[nodiscard]] Outcome decode(const Buffer& frame, std::int16_t version) final {
     try {
       const auto parsed = protocol::parseResponse(frame, Request::kApiKey, version);
-      result_ = parsed ? protocol::decode<Response>(parsed->body, version) : tl::unexpected<Error>(parsed.error());
+      result_ = parsed ? protocol::decode<Response>(parsed->body, version) : std::unexpected<Error>(parsed.error());
     } catch (const std::bad_alloc&) {  // the callback must still run
       result_ = klamm::fail(ErrorCode::NetworkException);
     }
@@ -179,7 +179,7 @@ class BuiltCall final : public TypedCall<Request> {
       : TypedCall<Request>(options, std::move(callback)), builder_(std::move(builder)) {}
   [[nodiscard]] Result<const Request*> request(std::int16_t version) override {
     built_ = builder_(version);
-    if (!built_) return tl::unexpected<Error>(built_.error());
+    if (!built_) return std::unexpected<Error>(built_.error());
     return &*built_;
   }
 

@@ -1,9 +1,8 @@
 #include "client/network/connection_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "protocol/api_table.h"
 
 namespace klamm::client {
@@ -23,7 +22,7 @@ const char* throttleCause(protocol::ApiKey api) noexcept {
 }
 
 std::string requestSubject(const std::string& address, protocol::ApiKey api) {
-  return fmt::format("{} from {}", protocol::apiInfo(api).name, address);
+  return formatted("{} from {}", protocol::apiInfo(api).name, address);
 }
 
 }  // namespace
@@ -48,7 +47,7 @@ void ConnectionLog::onUnreachable(const std::string& address, const std::string&
   }
   if (!log_.enabled(LogLevel::Warn)) return;
   const std::string line =
-      atStart_.pass(fmt::format("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", reason), now);
+      atStart_.pass(formatted("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", reason), now);
   if (!line.empty()) log_.warn("{}", line);
 }
 

@@ -1,11 +1,10 @@
 #include "client/network/connection_reporter.h"
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <new>
 #include <string_view>
 
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "client/network/advertised_address.h"
 
@@ -17,7 +16,7 @@ constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
 
 /// The size of a login request would reveal the length of the password.
 std::string frameSizeText(protocol::ApiKey api, std::uint64_t bytes) {
-  return api == protocol::ApiKey::SaslAuthenticate ? "" : fmt::format(", {} bytes", bytes);
+  return api == protocol::ApiKey::SaslAuthenticate ? "" : formatted(", {} bytes", bytes);
 }
 
 }  // namespace
@@ -28,13 +27,13 @@ std::string ConnectionReporter::address() const {
   // The owner has forgotten the node. Bootstrap addresses have the ids -1, -2, ...
   const auto& bootstrap = owner_.settings().bootstrap;
   const auto index = static_cast<std::size_t>(-1 - node_);
-  return index < bootstrap.size() ? bootstrap[index].toString() : fmt::format("node {}", node_);
+  return index < bootstrap.size() ? bootstrap[index].toString() : formatted("node {}", node_);
 }
 
 std::string ConnectionReporter::name() const {
-  return fmt::format(
+  return formatted(
       "{} ({})", address(),
-      node_ < 0 ? "bootstrap" : fmt::format("node {}, {}", node_, kChannelNames[static_cast<std::size_t>(channel_)]));
+      node_ < 0 ? "bootstrap" : formatted("node {}, {}", node_, kChannelNames[static_cast<std::size_t>(channel_)]));
 }
 
 void ConnectionReporter::logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id,
@@ -60,8 +59,8 @@ void ConnectionReporter::logResponse(const InFlightRequests::Request& request, c
                        protocol::apiInfo(api).name, request.version, request.correlationId, node_,
                        std::chrono::duration<double, std::milli>(owner_.loop().now() - request.sentAt).count(),
                        frameSizeText(api, bytes),
-                       outcome.throttleMs > 0 ? fmt::format(", throttled for {} ms", outcome.throttleMs) : "",
-                       error == ErrorCode::None ? "" : fmt::format(": {}", errorName(error)));
+                       outcome.throttleMs > 0 ? formatted(", throttled for {} ms", outcome.throttleMs) : "",
+                       error == ErrorCode::None ? "" : formatted(": {}", errorName(error)));
   } catch (const std::bad_alloc&) {  // the call must still complete
   }
 }
@@ -80,7 +79,7 @@ void ConnectionReporter::logLoss(const Error& reason, Phase phase) const {
 }
 
 Error ConnectionReporter::loginError(ErrorCode code, const Error& cause) const {
-  return {code, fmt::format("{}{}: {}", kCannotLogIn, address(), causeOf(cause))};
+  return {code, formatted("{}{}: {}", kCannotLogIn, address(), causeOf(cause))};
 }
 
 void ConnectionReporter::logSlowCredential() const {

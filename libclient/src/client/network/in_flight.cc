@@ -1,10 +1,9 @@
 #include "client/network/in_flight.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/format.h"
 
 namespace klamm::client {
 namespace {
@@ -31,11 +30,11 @@ std::unique_ptr<Call> abandon(InFlightRequests::Request& request) {
 
 Result<InFlightRequests::Request> InFlightRequests::takeMatching(std::int32_t correlationId) {
   if (requests_.empty()) {
-    return fail(ErrorCode::MalformedResponse, fmt::format("unexpected response with correlation id {}", correlationId));
+    return fail(ErrorCode::MalformedResponse, formatted("unexpected response with correlation id {}", correlationId));
   }
   if (requests_.front().correlationId != correlationId) {
-    return fail(ErrorCode::MalformedResponse, fmt::format("a response has correlation id {}, expected {}",
-                                                          correlationId, requests_.front().correlationId));
+    return fail(ErrorCode::MalformedResponse, formatted("a response has correlation id {}, expected {}", correlationId,
+                                                        requests_.front().correlationId));
   }
   Request first = std::move(requests_.front());
   requests_.pop_front();

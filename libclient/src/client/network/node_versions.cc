@@ -1,12 +1,11 @@
 #include "client/network/node_versions.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <new>
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "client/network/call.h"
 #include "protocol/releases.h"
 
@@ -35,11 +34,11 @@ Result<std::int16_t> NodeVersions::choose(protocol::ApiKey key, std::int16_t low
   const auto at = static_cast<std::size_t>(key);
   const std::optional<Range> range = at < ranges_.size() ? ranges_[at] : std::nullopt;
   if (!range && key == protocol::kPrivateApiKey) return highest;  // no broker announces it
-  if (!range) return fail(needingVersion(fmt::format("the broker does not support {}", name), key, lowest));
+  if (!range) return fail(needingVersion(formatted("the broker does not support {}", name), key, lowest));
   const std::int16_t version = std::min(highest, range->max);
   if (version < std::max(lowest, range->min)) {
-    std::string problem = fmt::format("the broker supports {} versions {} to {}, but the client needs {} to {}", name,
-                                      range->min, range->max, lowest, highest);
+    std::string problem = formatted("the broker supports {} versions {} to {}, but the client needs {} to {}", name,
+                                    range->min, range->max, lowest, highest);
     if (range->max < lowest) return fail(needingVersion(std::move(problem), key, lowest));
     return fail(ErrorCode::UnsupportedVersion, std::move(problem));
   }

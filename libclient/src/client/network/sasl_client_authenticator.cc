@@ -1,11 +1,9 @@
 #include "client/network/sasl_client_authenticator.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/time_limit.h"
 #include "client/errors/reaction.h"
@@ -26,9 +24,9 @@ Error handshakeError(const std::string& mechanism, const protocol::SaslHandshake
   if (code == ErrorCode::IllegalSaslState)
     return {code, "the broker expects no login there: set security.protocol to PLAINTEXT or SSL, or use another port"};
   if (code != ErrorCode::UnsupportedSaslMechanism)
-    return {loginErrorOf(code), fmt::format("the broker refused the SASL handshake: {}", errorSentence(code))};
-  return {code, fmt::format("the broker does not accept {}: set sasl.mechanism to one of {}", mechanism,
-                            printableText(fmt::format("{}", fmt::join(response.mechanisms, ", "))))};
+    return {loginErrorOf(code), formatted("the broker refused the SASL handshake: {}", errorSentence(code))};
+  return {code, formatted("the broker does not accept {}: set sasl.mechanism to one of {}", mechanism,
+                          printableText(joinedWith(response.mechanisms, ", ")))};
 }
 
 }  // namespace
@@ -75,7 +73,7 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
     std::string reason = self->client_->refusal();
     if (reason.empty()) reason = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
     options.done(fail(loginErrorOf(response->errorCode),
-                      fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(reason))));
+                      formatted("the broker refused the {} login: {}", options.mechanism, printableText(reason))));
   };
   options_.send(makeCall(protocol::SaslAuthenticateRequest{Buffer::copyOf(message)}, {.timeout = options_.timeout},
                          std::move(onResponse)));
@@ -84,8 +82,8 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
 void SaslClientAuthenticator::onChallenge(std::string_view challenge, Millis lifetime) {
   const auto next = client_->respond(challenge);
   if (!next) {
-    options_.done(fail(next.error().code(), fmt::format("the client refused the broker's {} response: {}",
-                                                        options_.mechanism, next.error().context())));
+    options_.done(fail(next.error().code(), formatted("the client refused the broker's {} response: {}",
+                                                      options_.mechanism, next.error().context())));
     return;
   }
   if (*next) {

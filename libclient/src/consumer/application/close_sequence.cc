@@ -34,10 +34,9 @@ Millis timeToLeave(const GroupSettings& group, const CloseOptions& options) noex
   return isDue ? std::min(options.timeout / 3, kLongest) : Millis(0);
 }
 
-Error CloseSequence::begin(const CloseOptions& options, bool abandonsRecords) {
-  if (Error error = checkTimeout(options.timeout)) return error;
+void CloseSequence::begin(const CloseOptions& options, bool abandonsRecords) {
   // The caller is a listener or callback of the close that is under way.
-  if (isRunning_) return {};
+  if (isRunning_) return;
   if (!hasBegun()) {
     kStates.move(step_, Step::Commit);
     operation_ = options.groupMembershipOperation;
@@ -54,7 +53,6 @@ Error CloseSequence::begin(const CloseOptions& options, bool abandonsRecords) {
   }
 
   if (abandonsRecords) abandonsRecords_ = true;
-  return {};
 }
 
 void CloseSequence::whenClosed(DoneCallback callback) {
@@ -127,8 +125,9 @@ void CloseSequence::runStep() {
     case Step::AwaitCommit:
       kStates.move(step_, Step::AwaitAllCommits);
       // As in Java, a failed auto commit is only logged, since the application did not request it.
-      if (const Error error = takeRequestError())
-        link_.log().warn("closing the consumer: the final positions were not committed: {}", error.message());
+      if (const Status committed = takeRequestResult(); !committed)
+        link_.log().warn("closing the consumer: the final positions were not committed: {}",
+                         committed.error().message());
       return;
     case Step::AwaitAllCommits:
       kStates.move(step_, Step::Notify);
@@ -147,7 +146,7 @@ void CloseSequence::runStep() {
       return;
     case Step::AwaitLeave:
       kStates.move(step_, Step::Stop);
-      if (takeRequestError())
+      if (!takeRequestResult())
         link_.log().warn("closing the consumer: timed out leaving the group or closing the fetch sessions");
       return;
     case Step::Open:
@@ -191,12 +190,11 @@ void CloseSequence::startLeave() {
   request_ = std::move(left);
 }
 
-Error CloseSequence::takeRequestError() {
+Status CloseSequence::takeRequestResult() {
   const auto request = std::exchange(request_, nullptr);
   if (!request) return {};
-  if (shared_.failed) return shared_.failure;
-  const Result<void> result = link_.await(*request, kNow);
-  return result ? Error() : result.error();
+  if (shared_.failed) return fail(shared_.failure);
+  return link_.await(*request, kNow);
 }
 
 void CloseSequence::stop() {

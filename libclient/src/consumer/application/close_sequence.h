@@ -64,7 +64,7 @@ class CloseSequence {
       : settings_(settings), shared_(shared), link_(link), commits_(commits), reconciler_(reconciler) {}
 
   /// Performs no step yet. A second call can only shorten the timeout, or abandon the records.
-  [[nodiscard]] Error begin(const CloseOptions& options, bool abandonsRecords);
+  void begin(const CloseOptions& options, bool abandonsRecords);
   /// Calls `callback` after the last step, or at once if that is past.
   void whenClosed(DoneCallback callback);
   /// Performs the steps, and returns early if one has to wait past `until`. After the last step, throws the first
@@ -95,7 +95,7 @@ class CloseSequence {
   void startFinalCommit();
   void awaitToken();
   void startLeave();
-  [[nodiscard]] Error takeRequestError();
+  [[nodiscard]] Status takeRequestResult();
   void stop();
 
   const ConsumerSettings& settings_;

@@ -88,9 +88,7 @@ std::weak_ptr<void> CommitSender::start(OffsetCommits::Commit commit) {
 std::shared_ptr<AwaitedResult<void>> CommitSender::startAwaited(OffsetCommits::Commit commit) {
   auto awaited = std::make_shared<AwaitedResult<void>>();
   commit.untilDeadline = true;
-  commit.done = [done = link_.completionOf(awaited)](const Error& error) {
-    done(error ? Result<void>(klamm::fail(error)) : Result<void>());
-  };
+  commit.done = [done = link_.completionOf(awaited)](const Error& error) { done(toStatus(error)); };
   start(std::move(commit));
   return awaited;
 }
@@ -106,7 +104,7 @@ void CommitSender::startAutomatic(OffsetMap offsets, TimePoint now) {
                       }});
 }
 
-Error CommitSender::awaitAll(TimePoint deadline) {
+Status CommitSender::awaitAll(TimePoint deadline) {
   for (;;) {
     std::uint64_t seen = 0;
     {
@@ -115,8 +113,8 @@ Error CommitSender::awaitAll(TimePoint deadline) {
       seen = shared_.changes;
     }
     if (link_.now() >= deadline)
-      return link_.withCause({ErrorCode::RequestTimedOut, "earlier commits did not finish in time"});
-    if (Error error = link_.waitForChange(seen, deadline)) return error;
+      return fail(link_.withCause({ErrorCode::RequestTimedOut, "earlier commits did not finish in time"}));
+    KLAMM_TRY(link_.waitForChange(seen, deadline));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/result.h"
 #include "consumer/application/applied_membership.h"
 #include "consumer/application/driver_link.h"
 
@@ -26,7 +27,7 @@ class CommitSender {
   /// Returns true until the last such commit has ended. Its end notifies the application's thread. Needs no lock.
   [[nodiscard]] bool isAutomaticUnderWay() const noexcept { return !automatic_.expired(); }
   /// Waits until no commit is under way. wakeup() interrupts it.
-  [[nodiscard]] Error awaitAll(TimePoint deadline);
+  [[nodiscard]] Status awaitAll(TimePoint deadline);
   /// Runs the callbacks of the commits that have finished. As in Java, a callback that commits or polls runs
   /// further ones, but only to a limited depth, because thousands would overflow the stack.
   void runCallbacks() {

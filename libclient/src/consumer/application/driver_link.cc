@@ -20,11 +20,11 @@
 
 namespace klamm::consumer {
 
-Error DriverLink::takeWakeup() {
+Status DriverLink::takeWakeup() {
   // Every poll() comes here, so the usual case avoids the atomic write.
   if (!shared_.wakeupRequested.load(std::memory_order_relaxed)) return {};
   const bool wasRequested = shared_.wakeupRequested.exchange(false, std::memory_order_acq_rel);
-  return wasRequested && !ignoresWakeups_ ? Error(ErrorCode::Wakeup) : Error();
+  return wasRequested && !ignoresWakeups_ ? fail(ErrorCode::Wakeup) : Status();
 }
 
 Error DriverLink::withCause(Error error) {
@@ -37,13 +37,13 @@ Error DriverLink::withCause(Error error) {
   return client::timeoutAfter(failure, client::causeOf(error));
 }
 
-Error DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
+Status DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
   for (;;) {
-    if (Error error = takeWakeup()) return error;
+    KLAMM_TRY(takeWakeup());
     {
       const MutexLock lock(shared_.mutex);
       // The I/O thread has stopped, so the awaited change would never come.
-      if (shared_.failed) return shared_.failure;
+      if (shared_.failed) return fail(shared_.failure);
       if (shared_.changes != seen) {
         seen = shared_.changes;
         return {};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/result.h"
 #include "consumer/driver/consumer_driver.h"
 #include "consumer/state/consumer_shared.h"
 #include "net/loop.h"
@@ -59,8 +60,8 @@ class DriverLink {
   template <class T>
   [[nodiscard]] Result<T> await(AwaitedResult<T>& awaited, TimePoint deadline);
   /// Waits for a change after `seen`, or until the deadline. Returns Wakeup if interrupted.
-  [[nodiscard]] Error waitForChange(std::uint64_t& seen, TimePoint deadline);
-  [[nodiscard]] Error takeWakeup();
+  [[nodiscard]] Status waitForChange(std::uint64_t& seen, TimePoint deadline);
+  [[nodiscard]] Status takeWakeup();
   /// Returns true if takeWakeup() would return an error.
   [[nodiscard]] bool hasWakeup() const noexcept { return !ignoresWakeups_ && shared_.wakeupRequested.load(); }
   /// From now on, wakeup() interrupts nothing.
@@ -115,7 +116,7 @@ std::function<void(Result<T>)> DriverLink::completionOf(std::shared_ptr<AwaitedR
 template <class T>
 Result<T> DriverLink::await(AwaitedResult<T>& awaited, TimePoint deadline) {
   // A pending wakeup interrupts this call even if its result arrives at once.
-  if (Error error = takeWakeup()) return klamm::fail(std::move(error));
+  KLAMM_TRY(takeWakeup());
   for (;;) {
     std::uint64_t seen = 0;
     {
@@ -124,7 +125,7 @@ Result<T> DriverLink::await(AwaitedResult<T>& awaited, TimePoint deadline) {
       seen = shared_.changes;
     }
     if (now() >= deadline) return klamm::fail(withCause({ErrorCode::RequestTimedOut, "the timeout has expired"}));
-    if (Error error = waitForChange(seen, deadline)) return klamm::fail(std::move(error));
+    KLAMM_TRY(waitForChange(seen, deadline));
   }
   if (!*awaited.result) return klamm::fail(withCause(awaited.result->error()));
   return std::move(*awaited.result);

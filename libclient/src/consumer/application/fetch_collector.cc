@@ -110,7 +110,7 @@ bool FetchCollector::hasWork(ConsumerShared& shared) {
   return false;
 }
 
-Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
+Status FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
   KLAMM_CHECK(!isCollecting_);
   isCollecting_ = true;
   drained_.clear();
@@ -131,15 +131,16 @@ Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOpt
 
   Round round{.out = out, .options = options, .limit = std::min(settings_.maxPollRecords, options.maxRecords)};
   try {
-    Error error;
-    while (out.count < round.limit && !error && pickEntry(round)) error = takeEntry(round);
+    Status status;
+    while (out.count < round.limit && status && pickEntry(round)) status = takeEntry(round);
     // The fetcher may have stopped because the buffer was full.
     if (round.hasFreed) link_.continueFetching();
-    KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
+    KLAMM_CHECK(status || out.partitions.empty());  // the caller would lose the records
     // An interrupted deserializer fails for a good record, which the application might then skip. Report the wakeup
     // instead, or nothing for a stop. The record stays buffered, so if it is really bad, the next poll says so.
-    if (error.code() == ErrorCode::SerializationFailed && interruption.isInterrupted()) error = link_.takeWakeup();
-    return error;
+    if (errorCodeOf(status) == ErrorCode::SerializationFailed && interruption.isInterrupted())
+      return link_.takeWakeup();
+    return status;
   } catch (...) {
     // An allocation has failed. Any other exception of a deserializer only rejects its record.
     putBack(out.partitions, round.entry);
@@ -262,7 +263,7 @@ bool FetchCollector::pickEntry(Round& round) {
   return false;
 }
 
-Error FetchCollector::takeEntry(Round& round) {
+Status FetchCollector::takeEntry(Round& round) {
   detail::FetchedRecords& out = round.out;
   FetchedPartition& entry = *round.entry;
   const std::size_t runs = out.runs.size();
@@ -374,7 +375,7 @@ void FetchCollector::endTurn(Round& round) noexcept {
   turnEndsAt_ = kNever;
 }
 
-Error FetchCollector::handleError(const FetchedPartition& fetched, Error error) {
+Status FetchCollector::handleError(const FetchedPartition& fetched, Error error) {
   {
     const MutexLock lock(shared_.mutex);
     auto& subscriptions = shared_.subscriptions;
@@ -396,11 +397,11 @@ Error FetchCollector::handleError(const FetchedPartition& fetched, Error error) 
       state->retryAt = retryAt;
     } else {
       // A damaged or rejected record stays buffered. Every poll fails until the application seeks past it.
-      return error;
+      return fail(std::move(error));
     }
   }
   link_.postRun();
-  return error;
+  return toStatus(std::move(error));
 }
 
 }  // namespace klamm::consumer

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "base/result.h"
 #include "consumer/application/driver_link.h"
 #include "consumer/fetch/decompression_helper.h"
 
@@ -20,7 +21,7 @@ class FetchCollector {
   /// Returns true if collect() would read an entry of the buffer, or free a stale one.
   [[nodiscard]] static bool hasWork(ConsumerShared& shared) KLAMM_REQUIRES(shared.mutex);
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
-  [[nodiscard]] Error collect(detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Status collect(detail::FetchedRecords& out, const detail::PollOptions& options);
   /// Returns true during collect(). The caller is then a deserializer, which must not clear the buffer.
   [[nodiscard]] bool isCollecting() const noexcept { return isCollecting_; }
   /// Makes a record of the last poll the next one of its partition, unless the position is no longer past it.
@@ -36,7 +37,7 @@ class FetchCollector {
 
   /// Sets the entry to read next, and removes the stale ones on the way. Returns false if there is none.
   [[nodiscard]] bool pickEntry(Round& round);
-  [[nodiscard]] Error takeEntry(Round& round);
+  [[nodiscard]] Status takeEntry(Round& round);
   /// Returns false if the position has jumped meanwhile.
   [[nodiscard]] bool advancePosition(const FetchedPartition& entry) KLAMM_REQUIRES(shared_.mutex);
   /// Decides whether the turn and the poll go on. Removes the entry if it is drained.
@@ -46,7 +47,7 @@ class FetchCollector {
   bool removeEntry(Round& round, bool keeps) KLAMM_REQUIRES(shared_.mutex);
   void endTurn(Round& round) noexcept;
   /// Resets or fetches the partition again if the error calls for it. Returns what poll() must throw, if anything.
-  [[nodiscard]] Error handleError(const FetchedPartition& fetched, Error error);
+  [[nodiscard]] Status handleError(const FetchedPartition& fetched, Error error);
   void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
 
   const ConsumerSettings& settings_;

@@ -67,35 +67,27 @@ class ClientThread final : public DriverThread {
 
 }  // namespace
 
-std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error, const Assignors& assignors) {
+Result<std::unique_ptr<NetworkConsumer>> makeNetworkConsumer(const Config& config, const Assignors& assignors) {
   const detail::CancellationGuard noCancel;
   client::CheckedConfig checked(config, ClientKind::Consumer);
   auto settings = ConsumerSettings::from(checked.config(), assignors);
   checked.add(settings);
-  if (const Status valid = checked.status(); !valid) {
-    error = valid.error();
-    return nullptr;
-  }
+  KLAMM_TRY(checked.status());
   auto client = client::Client::start(settings->client, client::logOf(config, settings->client.clientId));
-  if (!client) {
-    error = client.error();
-    return nullptr;
-  }
+  if (!client) return fail(client.error());
   auto shared =
       std::make_shared<ConsumerShared>(settings->reset, (*client)->loop().clock(), settings->client.metricsWindow);
   auto thread = std::make_unique<ClientThread>(std::move(*client), *settings, *shared);
-  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  return std::unique_ptr<NetworkConsumer>(
-      ::new NetworkConsumer(std::move(*settings), std::move(shared), std::move(thread)));
+  return std::make_unique<NetworkConsumer>(std::move(*settings), std::move(shared), std::move(thread));
 }
 
 }  // namespace klamm::consumer
 
 namespace klamm::detail {
 
-std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error,
-                                                     std::vector<std::shared_ptr<PartitionAssignor>> assignors) {
-  return consumer::makeNetworkConsumer(config, error, assignors);
+Result<std::unique_ptr<ConsumerBackend>> makeConsumerBackend(
+    const Config& config, std::vector<std::shared_ptr<PartitionAssignor>> assignors) {
+  return consumer::makeNetworkConsumer(config, assignors);
 }
 
 }  // namespace klamm::detail

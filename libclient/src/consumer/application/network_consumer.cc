@@ -48,14 +48,14 @@ constexpr Millis kCloseTimeout{30'000};
 /// Returns an abortable error if a topic has got a new id since the last poll. It may have been deleted and created
 /// again, and committing the polled offsets would then skip records of the new topic. Applies only to
 /// consumeTransformProduce(), which gets the group's metadata just before it sends its offsets.
-Error checkTransactionInput(ConsumerShared& shared) {
+Status checkTransactionInput(ConsumerShared& shared) {
   const MutexLock lock(shared.mutex);
   if (!shared.holdsForTransactions) return {};
   for (const PartitionState* state : shared.subscriptions.partitions().marked()) {
     // A new id withdraws the permission until the next poll, so only the transaction that was open then is aborted. If
     // `readFrom` is zero, nothing has been read under the old id.
     if (state->permission != FetchPermission::Records && !state->readFrom.isZero() && state->readFrom != state->topicId)
-      return Error(ErrorCode::CommitFailed, "the topic of " + state->name->toString() + " has a new id");
+      return fail(ErrorCode::CommitFailed, "the topic of " + state->name->toString() + " has a new id");
   }
   return {};
 }
@@ -79,7 +79,7 @@ class NetworkConsumer::Guard {
   explicit Guard(NetworkConsumer& backend, bool isCancellable = false) : backend_(backend) {
     if (!isCancellable) noCancel_.emplace();
     if (!backend.owningProcess_.isCurrent()) [[unlikely]] {
-      error_ = forkedChildError();
+      status_ = fail(forkedChildError());
       return;
     }
 
@@ -88,16 +88,16 @@ class NetworkConsumer::Guard {
     std::thread::id noOwner{};
     if (backend.callingThread_.load(std::memory_order_relaxed) != self &&
         !backend.callingThread_.compare_exchange_strong(noOwner, self, std::memory_order_acquire)) {
-      error_ = Error(ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads");
+      status_ = fail(ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads");
       return;
     }
     ++backend.depth_;
     entered_ = true;
 
     if (backend.closing_.isClosed())
-      error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
+      status_ = fail(ErrorCode::Closed, "this consumer has already been closed");
     else if (backend.shared_->failed.load(std::memory_order_acquire))
-      error_ = backend.shared_->failure;
+      status_ = fail(backend.shared_->failure);
   }
   ~Guard() {
     if (!entered_) return;
@@ -114,7 +114,7 @@ class NetworkConsumer::Guard {
   /// Returns true if this thread may use the consumer's state, even if the consumer is closed or has failed.
   [[nodiscard]] bool entered() const noexcept { return entered_; }
   /// Returns the error that the call must fail with, if any.
-  [[nodiscard]] const Error& error() const noexcept { return error_; }
+  [[nodiscard]] const Status& status() const noexcept { return status_; }
   /// Leaves the descriptor for event loops as it is when the call ends.
   void skipRearm() noexcept { rearms_ = false; }
   [[nodiscard]] static Error forkedChildError() {
@@ -126,7 +126,7 @@ class NetworkConsumer::Guard {
   NetworkConsumer& backend_;
   bool entered_ = false;
   bool rearms_ = true;
-  Error error_;
+  Status status_;
 };
 
 NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
@@ -167,7 +167,7 @@ void NetworkConsumer::setObserver(std::shared_ptr<detail::ConsumerObserver> obse
 
 // ---- waiting --------------------------------------------------------------------------------------------------------
 
-TimePoint NetworkConsumer::deadlineOf(Timeout timeout) const {
+TimePoint NetworkConsumer::deadlineOf(ApiTimeout timeout) const {
   const TimePoint now = clock_.now();
   if (timeout) return after(now, *timeout);
 
@@ -184,28 +184,28 @@ void NetworkConsumer::wakeup() noexcept {
 
 // ---- subscription ---------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::checkHasGroup() const {
+Status NetworkConsumer::checkHasGroup() const {
   if (settings_.hasGroup) return {};
-  return Error(ErrorCode::InvalidGroupId,
-               "to use the group management or offset commit APIs, you must provide a valid group.id in the consumer "
-               "configuration");
+  return fail(ErrorCode::InvalidGroupId,
+              "to use the group management or offset commit APIs, you must provide a valid group.id in the consumer "
+              "configuration");
 }
 
-Error NetworkConsumer::checkSubscribable() const {
+Status NetworkConsumer::checkSubscribable() const {
   // A classic member offers its assignors when it joins. With KIP-848 the broker assigns, so the member needs none.
   if (settings_.group.protocol == GroupProtocol::Classic && settings_.assignors.empty())
-    return Error(ErrorCode::IllegalState, "cannot subscribe, because partition.assignment.strategy is empty");
+    return fail(ErrorCode::IllegalState, "cannot subscribe, because partition.assignment.strategy is empty");
   return checkHasGroup();
 }
 
-Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
+Status NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   if (topics.empty()) return unsubscribe();  // as in Java
-  if (Error error = checkSubscribable()) return error;
+  KLAMM_TRY(checkSubscribable());
   for (const std::string& topic : topics) {
     if (topic.find_first_not_of(" \t\r\n") == std::string::npos)
-      return Error(ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic");
+      return fail(ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic");
   }
 
   std::set<std::string> wanted(topics.begin(), topics.end());
@@ -216,7 +216,7 @@ Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_pt
     // poll. A pattern that matches exactly these topics is a different subscription, and subscribe() refuses to replace
     // it.
     if (subscriptions.type() != SubscriptionType::Topics || subscriptions.topics() != wanted) {
-      if (auto status = subscriptions.subscribe(std::move(wanted)); !status) return status.error();
+      KLAMM_TRY(subscriptions.subscribe(std::move(wanted)));
       reconciler_.requestJoin(JoinReason::NewSubscription);
     }
   }
@@ -224,17 +224,17 @@ Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_pt
   return {};
 }
 
-Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
+Status NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkSubscribable()) return error;
-  if (regex.empty()) return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
+  KLAMM_TRY(guard.status());
+  KLAMM_TRY(checkSubscribable());
+  if (regex.empty()) return fail(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
 
   {
     const MutexLock lock(shared_->mutex);
     // As in subscribe(), a repetition starts no join.
     if (!shared_->subscriptions.isSubscribedTo(regex)) {
-      if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
+      KLAMM_TRY(shared_->subscriptions.subscribePattern(regex));
       reconciler_.requestJoin(JoinReason::NewSubscription);
     }
   }
@@ -242,24 +242,22 @@ Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<Rebal
   return {};
 }
 
-Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) {
+Status NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   // Only the heartbeat of KIP-848 can carry a pattern to the broker.
   if (settings_.group.protocol != GroupProtocol::Consumer) {
-    return Error(ErrorCode::IllegalState,
-                 "a SubscriptionPattern requires group.protocol=consumer; in a classic group, use subscribePattern()");
+    return fail(ErrorCode::IllegalState,
+                "a SubscriptionPattern requires group.protocol=consumer; in a classic group, use subscribePattern()");
   }
-  if (Error error = checkHasGroup()) return error;
-  if (pattern.pattern.empty())
-    return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
+  KLAMM_TRY(checkHasGroup());
+  if (pattern.pattern.empty()) return fail(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
 
   {
     const MutexLock lock(shared_->mutex);
     // As in subscribe(), a repetition starts no join.
     if (shared_->subscriptions.brokerPattern() != pattern.pattern) {
-      if (auto status = shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)); !status)
-        return status.error();
+      KLAMM_TRY(shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)));
       reconciler_.requestJoin(JoinReason::NewSubscription);
     }
   }
@@ -267,11 +265,11 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
   return {};
 }
 
-Error NetworkConsumer::unsubscribe() {
+Status NetworkConsumer::unsubscribe() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   // From a deserializer, this call would clear the buffer that the poll is reading.
-  if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
+  if (collector_.isCollecting()) return fail(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
 
   // Tell the listener first, while it can still commit. The member leaves even if the listener throws.
   rewind(unfinished_.atClose(isUnwinding()));
@@ -285,13 +283,13 @@ Error NetworkConsumer::unsubscribe() {
   return {};
 }
 
-Error NetworkConsumer::assign(TopicPartitions partitions) {
+Status NetworkConsumer::assign(TopicPartitions partitions) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   if (partitions.empty()) return unsubscribe();  // as in Java
   for (const TopicPartition& partition : partitions) {
     if (partition.topic.find_first_not_of(" \t\r\n") == std::string::npos)
-      return Error(ErrorCode::IllegalArgument, "topic partitions to assign to cannot have null or empty topic");
+      return fail(ErrorCode::IllegalArgument, "topic partitions to assign to cannot have null or empty topic");
   }
 
   // As in Java, this is the last chance to commit the partitions being dropped. But the loop may not have finished the
@@ -299,7 +297,7 @@ Error NetworkConsumer::assign(TopicPartitions partitions) {
   if (!unfinished_.hasAny(unfinished_.atClose(isUnwinding())) && !hasOnlyTaken_) autoCommit_.commitIfDue(clock_.now());
   {
     const MutexLock lock(shared_->mutex);
-    if (auto status = shared_->subscriptions.assignByUser(partitions); !status) return status.error();
+    KLAMM_TRY(shared_->subscriptions.assignByUser(partitions));
   }
 
   // Forget any former membership. A transaction that named that member could not commit its offsets.
@@ -309,32 +307,30 @@ Error NetworkConsumer::assign(TopicPartitions partitions) {
   return {};
 }
 
-Error NetworkConsumer::assignment(TopicPartitions& out) {
+Result<TopicPartitions> NetworkConsumer::assignment() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   const MutexLock lock(shared_->mutex);
-  out = shared_->subscriptions.assigned();
-  return {};
+  return shared_->subscriptions.assigned();
 }
 
-Error NetworkConsumer::subscription(std::vector<std::string>& out) {
+Result<std::vector<std::string>> NetworkConsumer::subscription() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   const MutexLock lock(shared_->mutex);
   const auto& topics = shared_->subscriptions.topics();
-  out.assign(topics.begin(), topics.end());
-  return {};
+  return std::vector(topics.begin(), topics.end());
 }
 
-Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
+Result<ConsumerGroupMetadata> NetworkConsumer::groupMetadata() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkHasGroup()) return error;
+  KLAMM_TRY(guard.status());
+  KLAMM_TRY(checkHasGroup());
 
   // The check is meant for the call that precedes a transaction's offsets. A listener runs inside poll(), before the
   // permission is renewed, and would fail needlessly.
   if (!isNestedCall()) {
-    if (Error error = checkTransactionInput(*shared_)) return error;
+    KLAMM_TRY(checkTransactionInput(*shared_));
   }
 
   // With KIP-848, the epoch may rise between polls, and a transaction that names an old one may be refused. It rises
@@ -346,62 +342,61 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
     membership_.member.generationId = std::max(membership_.member.generationId, shared_->groupMetadata.generationId);
   }
 
-  out = membership_.member;
-  out.groupId = settings_.group.groupId;
-  out.groupInstanceId = settings_.group.instanceId;
+  ConsumerGroupMetadata member = membership_.member;
+  member.groupId = settings_.group.groupId;
+  member.groupInstanceId = settings_.group.instanceId;
   if (settings_.reset.kind == ResetPolicy::Kind::Unset) {
     const MutexLock lock(shared_->mutex);
-    out.commitNotes = shared_->subscriptions.initialPartitions().notes();
+    member.commitNotes = shared_->subscriptions.initialPartitions().notes();
   }
-  return {};
+  return member;
 }
 
-Error NetworkConsumer::enforceRebalance(std::string reason) {
+Status NetworkConsumer::enforceRebalance(std::string reason) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   // With KIP-848, only the broker starts a rebalance. Java also just logs a warning.
   if (settings_.group.protocol == GroupProtocol::Consumer) {
     thread_->log().warn("enforceRebalance() has no effect with group.protocol=consumer");
     return {};
   }
   if (!settings_.hasGroup)
-    return Error(ErrorCode::IllegalState, "tried to force a rebalance but consumer does not have a group");
+    return fail(ErrorCode::IllegalState, "tried to force a rebalance but consumer does not have a group");
   link_.call([reason = std::move(reason)](ConsumerDriver& driver) { driver.rebalance(reason); });
   reconciler_.requestJoin(JoinReason::Rejoin);
   return {};
 }
 
-Error NetworkConsumer::extendRevocation(RevocationToken& out) {
+Result<RevocationToken> NetworkConsumer::extendRevocation() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  return reconciler_.extendRevocation(out);
+  KLAMM_TRY(guard.status());
+  return reconciler_.extendRevocation();
 }
 
 // ---- polling --------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
+Status NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
   Guard guard(*this, /*isCancellable=*/true);
-  if (Error error = beginPoll(guard, timeout)) return error;
+  KLAMM_TRY(beginPoll(guard));
   return runPoll(guard, timeout, out, options);
 }
 
-Error NetworkConsumer::poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) {
+Status NetworkConsumer::poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) {
   Guard guard(*this, /*isCancellable=*/true);
-  if (Error error = beginPoll(guard, timeout)) return error;
+  KLAMM_TRY(beginPoll(guard));
   detail::SharedResult result = unfinished_.prepare();
-  if (Error error = runPoll(guard, timeout, result->fetched, options)) return error;
+  KLAMM_TRY(runPoll(guard, timeout, result->fetched, options));
   unfinished_.track(result, options.isAsync);
   out = std::move(result);
   return {};
 }
 
-Error NetworkConsumer::beginPoll(const Guard& guard, Millis timeout) {
+Status NetworkConsumer::beginPoll(const Guard& guard) {
   // After closeAsync(), the polls perform the close. That must go on even if the consumer has failed, but not in a
   // second thread or a forked child.
-  if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
+  if (!guard.status() && !(guard.entered() && closing_.needsPoll())) return guard.status();
   // A deserializer's poll would change the buffer that the outer poll is reading, and so discard or repeat records.
-  if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
+  if (collector_.isCollecting()) return fail(ErrorCode::IllegalState, "a deserializer must not call poll()");
 
   // A poll that only performs the close does not mean that the application goes on after the record in hand.
   rewind(closing_.needsPoll() ? unfinished_.atClose(/*isInterrupted=*/false) : unfinished_.atNextPoll());
@@ -417,8 +412,8 @@ void NetworkConsumer::rewind(Finished finished) noexcept {
   unfinished_.forget();
 }
 
-Error NetworkConsumer::runPoll(Guard& guard, Millis timeout, detail::FetchedRecords& out,
-                               const detail::PollOptions& options) {
+Status NetworkConsumer::runPoll(Guard& guard, Millis timeout, detail::FetchedRecords& out,
+                                const detail::PollOptions& options) {
   hasOnlyTaken_ = options.onlyTakes;
 
   if (options.onlyTakes) {
@@ -433,20 +428,22 @@ Error NetworkConsumer::runPoll(Guard& guard, Millis timeout, detail::FetchedReco
   return pollForRecords(now, timeout, out, options);
 }
 
-Error NetworkConsumer::pollForRecords(TimePoint now, Millis timeout, detail::FetchedRecords& out,
-                                      const detail::PollOptions& options) {
+Status NetworkConsumer::pollForRecords(TimePoint now, Millis timeout, detail::FetchedRecords& out,
+                                       const detail::PollOptions& options) {
   // A caller that is stopping would not process the records.
   if (options.stop.stop_requested()) return {};
   // After a long gap between polls, return nothing until the driver has said whether the partitions are lost.
-  if (Error error = checkPollInterval(now, timeout); error || isCheckingPollInterval()) return error;
+  KLAMM_TRY(checkPollInterval(now, timeout));
+  if (isCheckingPollInterval()) return {};
   PollWork work = beginPass(now);
-  if (!work.isPollable) return notSubscribed();
+  if (!work.isPollable) return fail(notSubscribed());
 
   // Reading the precise clock takes a sixth of the time of a single-record poll, so a pass that only takes records does
   // without. If events run, read it first, so that the time of listeners and callbacks counts towards the timeout.
   if (work.runsEvents) work.now = notePollNow();
   // A position that has advanced ends the poll even without records, as after a transaction marker.
-  if (Error error = runPass(work, out, options); error || !out.partitions.empty()) return error;
+  KLAMM_TRY(runPass(work, out, options));
+  if (!out.partitions.empty()) return {};
 
   // The timeout counts from the precise time, or the poll could end early.
   if (!work.runsEvents) work.now = notePollNow();
@@ -455,16 +452,17 @@ Error NetworkConsumer::pollForRecords(TimePoint now, Millis timeout, detail::Fet
 
 /// A binding's listener may be a coroutine that continues after this call. Its next call does what depends on that
 /// listener.
-Error NetworkConsumer::pollForEvents(TimePoint now, detail::FetchedRecords& out, const detail::PollOptions& options) {
+Status NetworkConsumer::pollForEvents(TimePoint now, detail::FetchedRecords& out, const detail::PollOptions& options) {
   Millis noWait(0);
-  if (Error error = checkPollInterval(now, noWait); error || isCheckingPollInterval()) return error;
+  KLAMM_TRY(checkPollInterval(now, noWait));
+  if (isCheckingPollInterval()) return {};
   PollWork work = beginPass(now);
-  if (!work.isPollable) return notSubscribed();
+  if (!work.isPollable) return fail(notSubscribed());
 
   work.now = notePollNow();
-  if (Error error = link_.takeWakeup()) return error;
+  KLAMM_TRY(link_.takeWakeup());
   if (work.runsEvents) {
-    if (Error error = runEvents(work.now, /*listenerMayContinue=*/true)) return error;
+    KLAMM_TRY(runEvents(work.now, /*listenerMayContinue=*/true));
     work = remainingWork(work.now);
   }
   return commitAndCollect(work, out, options);
@@ -472,7 +470,7 @@ Error NetworkConsumer::pollForEvents(TimePoint now, detail::FetchedRecords& out,
 
 /// Runs none of the application's listeners or callbacks. If any is due, the empty result makes the binding call
 /// pollForEvents().
-Error NetworkConsumer::takeRecords(detail::FetchedRecords& out, const detail::PollOptions& options) {
+Status NetworkConsumer::takeRecords(detail::FetchedRecords& out, const detail::PollOptions& options) {
   // The steps of closing call the listener, so they are left to pollForEvents().
   if (closing_.needsPoll()) {
     notePollNow();
@@ -481,16 +479,17 @@ Error NetworkConsumer::takeRecords(detail::FetchedRecords& out, const detail::Po
 
   const TimePoint now = clock_.coarseNow();
   Millis noWait(0);
-  if (Error error = checkPollInterval(now, noWait); error || isCheckingPollInterval()) return error;
+  KLAMM_TRY(checkPollInterval(now, noWait));
+  if (isCheckingPollInterval()) return {};
   const PollWork work = beginPass(now);
-  if (!work.isPollable) return notSubscribed();
+  if (!work.isPollable) return fail(notSubscribed());
 
   if (work.runsEvents) return {};  // an event may revoke the partitions, or be an error to report first
-  if (Error error = link_.takeWakeup()) return error;
+  KLAMM_TRY(link_.takeWakeup());
   return commitAndCollect(work, out, options);
 }
 
-Error NetworkConsumer::continueClose(Millis timeout) {
+Status NetworkConsumer::continueClose(Millis timeout) {
   const detail::CancellationGuard noCancel;
   notePollNow();
   closing_.run(deadlineOf(timeout));
@@ -514,7 +513,7 @@ TimePoint NetworkConsumer::notePollNow() noexcept {
 /// After max.poll.interval.ms without a poll, the partitions may have a new owner. The driver may not have noticed yet,
 /// for example if the whole process was suspended. Recording this poll would hide the gap, and it would return their
 /// records. So the driver must run first, and until it has, a poll does nothing else.
-Error NetworkConsumer::checkPollInterval(TimePoint now, Millis& timeout) {
+Status NetworkConsumer::checkPollInterval(TimePoint now, Millis& timeout) {
   // If an earlier poll began the check and ended before the driver responded, this one only continues the wait.
   if (!isCheckingPollInterval()) {
     if (!membership_.hasAssignment) return {};  // there is nothing to lose
@@ -535,7 +534,7 @@ Error NetworkConsumer::checkPollInterval(TimePoint now, Millis& timeout) {
   const Result<void> checked = link_.await(*pollIntervalCheck_, after(clock_.now(), wait));
   timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
   if (!checked) {
-    if (checked.error().code() != ErrorCode::RequestTimedOut) return checked.error();
+    if (checked.error().code() != ErrorCode::RequestTimedOut) return fail(checked.error());
     // The driver's timer has usually noticed the gap already, and this poll can report the loss. Otherwise the check
     // stays open for the next poll.
     const MutexLock lock(shared_->mutex);
@@ -621,10 +620,10 @@ NetworkConsumer::PollWork NetworkConsumer::remainingWork(TimePoint now) const {
   return nextWork(now);
 }
 
-Error NetworkConsumer::runPass(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options) {
-  if (Error error = link_.takeWakeup()) return error;
+Status NetworkConsumer::runPass(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options) {
+  KLAMM_TRY(link_.takeWakeup());
   if (work.runsEvents) {
-    if (Error error = runEvents(work.now, /*listenerMayContinue=*/false)) return error;
+    KLAMM_TRY(runEvents(work.now, /*listenerMayContinue=*/false));
     // A listener may have taken long. If the thread was cancelled meanwhile, it would never process the records.
     detail::cancellationPoint();
     work = remainingWork(work.now);
@@ -632,8 +631,8 @@ Error NetworkConsumer::runPass(PollWork work, detail::FetchedRecords& out, const
   return commitAndCollect(work, out, options);
 }
 
-Error NetworkConsumer::awaitProgress(PollWork last, TimePoint deadline, detail::FetchedRecords& out,
-                                     const detail::PollOptions& options) {
+Status NetworkConsumer::awaitProgress(PollWork last, TimePoint deadline, detail::FetchedRecords& out,
+                                      const detail::PollOptions& options) {
   KLAMM_CHECK(out.partitions.empty());  // an error while waiting would lose the records
   const std::stop_callback onStop(options.stop, [shared = shared_.get()] {
     const MutexLock lock(shared->mutex);
@@ -650,27 +649,28 @@ Error NetworkConsumer::awaitProgress(PollWork last, TimePoint deadline, detail::
     // consumeTransformProduce() and ParallelConsumer get no records of a partition until they have committed the
     // position that a reset chose. They can do so only after this poll has returned.
     if (takeNewHold()) break;
-    if (Error error = link_.waitForChange(last.changes, std::min(deadline, remainingWork(last.now).due))) return error;
+    KLAMM_TRY(link_.waitForChange(last.changes, std::min(deadline, remainingWork(last.now).due)));
     detail::cancellationPoint();  // a cancelled thread would take records and never process them
     last = beginPass(clock_.now());
-    if (Error error = runPass(last, out, options); error || !out.partitions.empty()) return error;
+    KLAMM_TRY(runPass(last, out, options));
+    if (!out.partitions.empty()) return {};
   }
   return {};
 }
 
-Error NetworkConsumer::commitAndCollect(const PollWork& work, detail::FetchedRecords& out,
-                                        const detail::PollOptions& options) {
+Status NetworkConsumer::commitAndCollect(const PollWork& work, detail::FetchedRecords& out,
+                                         const detail::PollOptions& options) {
   // Commit first, so that the commit covers only the records of earlier polls.
   if (work.commits) autoCommit_.commitIfDue(work.now);
   if (!work.readsRecords) return {};
   return collector_.collect(out, options);
 }
 
-Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
+Status NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
   const detail::CancellationGuard noCancel;
   const auto takeError = [this] {
     const MutexLock lock(shared_->mutex);
-    return shared_->takeError();
+    return toStatus(shared_->takeError());
   };
 
   reconciler_.confirmPositions();
@@ -682,7 +682,8 @@ Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
     // Applies one group event or starts one join. It returns false if there is neither, or if the event has to wait.
     if (!reconciler_.advance(now, listenerMayContinue)) break;
   }
-  if (Error error = takeError(); error || closing_.endsPoll()) return error;
+  KLAMM_TRY(takeError());
+  if (closing_.endsPoll()) return {};
 
   // Give no permission while all partitions may be revoked. Nor do so if a binding's onPartitionsAssigned() has just
   // been called: it may still seek, and a lookup could fail or reset the position first.
@@ -697,16 +698,15 @@ Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
 
 // ---- the descriptor for event loops ---------------------------------------------------------------------------------
 
-Error NetworkConsumer::readyDescriptor(int& out) {
+Result<int> NetworkConsumer::readyDescriptor() {
   const Guard guard(*this);
   // A loop needs the descriptor even if the consumer has failed, to wait for closeAsync().
-  if (!guard.entered()) return guard.error();
+  if (!guard.entered()) return fail(guard.status().error());
   if (!ready_) {
     ready_ = std::make_shared<ReadySignal>();
     shared_->ready.store(ready_.get());
   }
-  out = ready_->descriptor();
-  return {};
+  return ready_->descriptor();
 }
 
 TimePoint NetworkConsumer::noteLoopPoll(Millis readyWithin) noexcept {
@@ -744,21 +744,21 @@ void NetworkConsumer::rearm() noexcept {
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
+Status NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
       commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
-  const Result<void> result = link_.await(*awaited, link_.withGrace(deadline));
+  Status result = link_.await(*awaited, link_.withGrace(deadline));
   *abandoned = true;  // after a wakeup or timeout, the driver must not go on retrying
-  return result ? Error() : result.error();
+  return result;
 }
 
-Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
-  if (Error error = checkHasGroup()) return error;
+Status NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
+  KLAMM_TRY(checkHasGroup());
   // A listener's commit would skip the records whose processing was interrupted; see closeNow().
   if (closing_.abandonsRecords()) {
-    return Error(ErrorCode::CommitFailed,
-                 "offsets were not committed, because the consumer is closing with records that may be unprocessed");
+    return fail(ErrorCode::CommitFailed,
+                "offsets were not committed, because the consumer is closing with records that may be unprocessed");
   }
 
   // The positions must not include records that the application never saw.
@@ -770,45 +770,46 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   }
   for (const auto& [partition, offset] : *offsets) {
     if (offset.offset < 0)
-      return Error(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
+      return fail(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
   }
   unfinished_.noteCommit(*offsets);  // so that no automatic commit goes back
   return {};
 }
 
-Error NetworkConsumer::runCommitCallbacks() {
+Status NetworkConsumer::runCommitCallbacks() {
   commits_.runCallbacks();
-  return closing_.isClosed() ? Error(ErrorCode::Closed, "a commit callback has closed the consumer") : Error();
+  if (closing_.isClosed()) return fail(ErrorCode::Closed, "a commit callback has closed the consumer");
+  return {};
 }
 
-Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
+Status NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, ApiTimeout timeout) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
+  KLAMM_TRY(guard.status());
   const TimePoint deadline = deadlineOf(timeout);
-  if (Error error = prepareCommit(offsets)) return error;
-  if (Error error = runCommitCallbacks()) return error;
+  KLAMM_TRY(prepareCommit(offsets));
+  KLAMM_TRY(runCommitCallbacks());
   // As in Java, the callbacks of all earlier commitAsync() calls have run when this returns, even if there is nothing
   // to commit.
-  Error error = offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline);
-  if (error.code() != ErrorCode::Wakeup) commits_.runCallbacks();  // a callback's exception would swallow the wakeup
-  return error;
+  Status status = offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline);
+  // A callback's exception would swallow a wakeup.
+  if (errorCodeOf(status) != ErrorCode::Wakeup) commits_.runCallbacks();
+  return status;
 }
 
-Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
+Status NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
   return startAsyncCommit(std::move(offsets), /*stored=*/nullptr, std::move(callback));
 }
 
-Error NetworkConsumer::startAsyncCommit(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored,
-                                        CommitCallback callback) {
+Status NetworkConsumer::startAsyncCommit(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored,
+                                         CommitCallback callback) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   commits_.pauseForBacklog();
   // A callback's exception must not interrupt a listener or a deserializer.
   if (!isNestedCall()) {
-    if (Error error = runCommitCallbacks()) return error;
+    KLAMM_TRY(runCommitCallbacks());
   }
-  if (Error error = prepareCommit(offsets)) return error;
+  KLAMM_TRY(prepareCommit(offsets));
 
   // The driver only queues the result, because the callback must run on the application's thread. An empty commit needs
   // no request, but its callback still runs.
@@ -829,11 +830,10 @@ Error NetworkConsumer::startAsyncCommit(std::optional<OffsetMap> offsets, std::s
   return {};
 }
 
-Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) {
+Status NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
-  if (Error error = prepareCommit(offsets)) return error;
+  KLAMM_TRY(guard.status());
+  KLAMM_TRY(prepareCommit(offsets));
   return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
     if (offsets->empty()) {
       done({});
@@ -848,9 +848,9 @@ Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeo
 
 // ---- positions ------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::putBack(const TopicPartition& partition, OffsetAndMetadata first) {
+Status NetworkConsumer::putBack(const TopicPartition& partition, OffsetAndMetadata first) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   // As in seek(), a negative epoch means none.
   if (first.leaderEpoch.value_or(0) < 0) first.leaderEpoch.reset();
   // The records must be fetched again if they are no longer in memory, or have become stale.
@@ -859,10 +859,10 @@ Error NetworkConsumer::putBack(const TopicPartition& partition, OffsetAndMetadat
   return {};
 }
 
-Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata to) {
+Status NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata to) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
+  KLAMM_TRY(guard.status());
+  if (to.offset < 0) return fail(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
   // As in Java, a negative epoch means none. It must not be used to check the position for truncation (KIP-320).
   if (to.leaderEpoch.value_or(0) < 0) to.leaderEpoch.reset();
 
@@ -870,7 +870,7 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
   const MutexLock lock(shared_->mutex);
   PartitionState* state = shared_->subscriptions.partitions().edit(partition);
-  if (state == nullptr) return notAssigned(partition);
+  if (state == nullptr) return fail(notAssigned(partition));
   // A seek to the current position may keep the buffered records. But inside a deserializer, the position does not
   // include the records that are being read.
   shared_->subscriptions.seek(
@@ -882,13 +882,13 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   return {};
 }
 
-Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
+Status NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
   const MutexLock lock(shared_->mutex);
   auto& subscriptions = shared_->subscriptions;
   const TopicPartitions wanted = partitions.empty() ? subscriptions.assigned() : partitions;  // as in Java
   // Check all partitions first, so that a call that fails changes nothing.
   for (const TopicPartition& partition : wanted) {
-    if (subscriptions.partitions().find(partition) == nullptr) return notAssigned(partition);
+    if (subscriptions.partitions().find(partition) == nullptr) return fail(notAssigned(partition));
   }
   for (const TopicPartition& partition : wanted) {
     subscriptions.seek(*subscriptions.partitions().edit(partition), kind);
@@ -897,15 +897,15 @@ Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kin
   return {};
 }
 
-Error NetworkConsumer::seekToBeginning(const TopicPartitions& partitions) {
+Status NetworkConsumer::seekToBeginning(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   return reset(partitions, ResetPolicy::Kind::Earliest);
 }
 
-Error NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
+Status NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   return reset(partitions, ResetPolicy::Kind::Latest);
 }
 
@@ -917,10 +917,9 @@ std::int64_t NetworkConsumer::nextOffset(const PartitionState& state) const noex
   return first ? std::min(first->offset, state.position.offset) : state.position.offset;
 }
 
-Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
+Result<std::int64_t> NetworkConsumer::position(const TopicPartition& partition, ApiTimeout timeout) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
+  KLAMM_TRY(guard.status());
   const TimePoint deadline = deadlineOf(timeout);
 
   for (;;) {
@@ -930,40 +929,36 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
       seen = shared_->changes;
       const PartitionState* state = shared_->subscriptions.partitions().find(partition);
       if (state == nullptr)
-        return Error(ErrorCode::IllegalState,
-                     "you can only check the position for partitions assigned to this consumer");
+        return fail(ErrorCode::IllegalState,
+                    "you can only check the position for partitions assigned to this consumer");
       // In the other phases, the position is unknown or may have been truncated. During the check of a topic's new id,
       // it may belong to a deleted topic.
-      if (state->phase == PartitionState::Phase::Fetching && !state->awaitsTopicCheck) {
-        out = nextOffset(*state);
-        return {};
-      }
-      if (Error error = shared_->takeError()) return error;
+      if (state->phase == PartitionState::Phase::Fetching && !state->awaitsTopicCheck) return nextOffset(*state);
+      KLAMM_TRY(toStatus(shared_->takeError()));
     }
 
     // Start the lookup even if no time is left, so that repeated calls with a timeout of 0 succeed in the end.
     link_.permit(FetchPermission::Position);
     if (clock_.now() >= deadline) {
       const std::string cause = client::whyMissing(*thread_->metadata().snapshot(), partition);
-      return link_.withCause({ErrorCode::RequestTimedOut, "no position for " + partition.toString() + " yet" +
-                                                              (cause.empty() ? "" : ": " + cause)});
+      return fail(link_.withCause({ErrorCode::RequestTimedOut, "no position for " + partition.toString() + " yet" +
+                                                                   (cause.empty() ? "" : ": " + cause)}));
     }
-    if (Error error = link_.waitForChange(seen, deadline)) return error;
+    KLAMM_TRY(link_.waitForChange(seen, deadline));
   }
 }
 
-Error NetworkConsumer::positions(OffsetMap& out) {
+Result<OffsetMap> NetworkConsumer::positions() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   const MutexLock lock(shared_->mutex);
-  out = shared_->subscriptions.allConsumed();
-  return {};
+  return shared_->subscriptions.allConsumed();
 }
 
-Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused) {
+Status NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused) {
   const MutexLock lock(shared_->mutex);
   for (const TopicPartition& partition : partitions) {
-    if (shared_->subscriptions.partitions().find(partition) == nullptr) return notAssigned(partition);
+    if (shared_->subscriptions.partitions().find(partition) == nullptr) return fail(notAssigned(partition));
   }
   for (const TopicPartition& partition : partitions) {
     PartitionState& state = *shared_->subscriptions.partitions().edit(partition);
@@ -976,78 +971,75 @@ Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused)
   return {};
 }
 
-Error NetworkConsumer::pause(const TopicPartitions& partitions) {
+Status NetworkConsumer::pause(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = setPaused(partitions, /*paused=*/true)) return error;
+  KLAMM_TRY(guard.status());
+  KLAMM_TRY(setPaused(partitions, /*paused=*/true));
   link_.continueFetching();  // records buffered for paused partitions no longer block fetches
   return {};
 }
 
-Error NetworkConsumer::resume(const TopicPartitions& partitions) {
+Status NetworkConsumer::resume(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   return setPaused(partitions, /*paused=*/false);
 }
 
-Error NetworkConsumer::paused(TopicPartitions& out) {
+Result<TopicPartitions> NetworkConsumer::paused() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  out.clear();
+  KLAMM_TRY(guard.status());
+  TopicPartitions found;
   const MutexLock lock(shared_->mutex);
   for (const auto& [partition, state] : shared_->subscriptions.partitions()) {
-    if (state.paused) out.push_back(partition);
+    if (state.paused) found.push_back(partition);
   }
-  return {};
+  return found;
 }
 
-Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) {
+Result<std::optional<std::int64_t>> NetworkConsumer::currentLag(const TopicPartition& partition) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  out.reset();
+  KLAMM_TRY(guard.status());
 
+  std::optional<std::int64_t> lag;
   const auto requested = std::make_shared<const TopicPartition>(partition);
   {
     const MutexLock lock(shared_->mutex);
     const PartitionState* state = shared_->subscriptions.partitions().find(partition);
-    if (state == nullptr) return notAssigned(partition);
-    out = state->lag(settings_.fetch.readCommitted);
-    if (out) *out += state->position.offset - nextOffset(*state);
+    if (state == nullptr) return fail(notAssigned(partition));
+    lag = state->lag(settings_.fetch.readCommitted);
+    if (lag) *lag += state->position.offset - nextOffset(*state);
     // The end counts as unknown until a response has given it, and again once the position has passed it. One lookup at
     // a time is enough, however often the application asks.
-    if (state->knowsEnd(settings_.fetch.readCommitted) || state->endLookUp.isOpen()) return {};
+    if (state->knowsEnd(settings_.fetch.readCommitted) || state->endLookUp.isOpen()) return lag;
     shared_->subscriptions.partitions().mark(*state).endLookUp.begin(requested);
   }
 
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
   // up so that a later call can return the lag.
   link_.call([requested](ConsumerDriver& driver) { driver.lookUpEnd(requested); });
-  return {};
+  return lag;
 }
 
 // ---- topics ---------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) {
-  PartitionsByTopic found;
-  if (Error error = describeTopics(topic, timeout, found)) return error;
-  out = std::move(found[topic]);
-  return {};
+Result<std::vector<PartitionInfo>> NetworkConsumer::partitionsFor(const std::string& topic, ApiTimeout timeout) {
+  KLAMM_TRY_ASSIGN(PartitionsByTopic found, describeTopics(topic, timeout));
+  return std::move(found[topic]);
 }
 
-Error NetworkConsumer::listTopics(Timeout timeout, PartitionsByTopic& out) { return describeTopics({}, timeout, out); }
+Result<PartitionsByTopic> NetworkConsumer::listTopics(ApiTimeout timeout) { return describeTopics({}, timeout); }
 
-Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out) {
+Result<PartitionsByTopic> NetworkConsumer::describeTopics(const std::optional<std::string>& only, ApiTimeout timeout) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
+  KLAMM_TRY(guard.status());
   const TimePoint deadline = deadlineOf(timeout);
   const TimePoint end = link_.withGrace(deadline);
 
   // With a timeout of 0, there is no time to ask the driver. As in Java, a topic that is in the cached metadata is
   // still returned. The cache cannot list all topics. `end` equals `deadline` only if no time is left.
   if (only && end == deadline) {
-    out = {{*only, thread_->metadata().snapshot()->partitionInfos(*only)}};
-    if (!out.at(*only).empty()) return {};
+    PartitionsByTopic cached = {{*only, thread_->metadata().snapshot()->partitionInfos(*only)}};
+    if (!cached.at(*only).empty()) return cached;
   }
 
   const ExponentialBackoff backoff{settings_.group.retryBackoff, settings_.group.retryBackoffMax};
@@ -1055,29 +1047,24 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
     auto found = link_.call<PartitionsByTopic>(end, [only, deadline](ConsumerDriver& driver, auto done) {
       driver.describeTopics(only, deadline, std::move(done));
     });
-    if (found) {
-      out = std::move(*found);
-      return {};
-    }
-    if (!found.error().retriable()) return found.error();
+    if (found || !found.error().retriable()) return found;
 
     // Back off in a way that wakeup() can interrupt. Any change ends a wait early, hence the loop.
     const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + backoff.after(attempts));
     for (std::uint64_t seen = 0; clock_.now() < again;) {
-      if (Error error = link_.waitForChange(seen, again)) return error;
+      KLAMM_TRY(link_.waitForChange(seen, again));
     }
-    if (clock_.now() >= deadline) return client::timeoutAfter(found.error(), "no metadata arrived in time");
+    if (clock_.now() >= deadline) return fail(client::timeoutAfter(found.error(), "no metadata arrived in time"));
   }
 }
 
 // ---- lookups, blocking or with a callback ---------------------------------------------------------------------------
 
-template <class Query, class Offset>
-Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartition, Offset>& to) {
+template <class Offset, class Query>
+Result<std::map<TopicPartition, Offset>> NetworkConsumer::lookUp(Query query, ApiTimeout timeout) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
-  if (query.argumentError) return query.argumentError;
+  KLAMM_TRY(guard.status());
+  KLAMM_TRY(query.validity);
   const TimePoint deadline = deadlineOf(timeout);
   Result<typename Query::Found> found;
   // An empty lookup succeeds at once, without the driver.
@@ -1087,18 +1074,17 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartit
                                                 query.start(driver, deadline, std::move(done));
                                               });
   }
-  if (!found) return found.error();
-  to.clear();
-  storeFound(std::move(*found), to);
-  return {};
+  if (!found) return fail(found.error());
+  std::map<TopicPartition, Offset> offsets;
+  storeFound(std::move(*found), offsets);
+  return offsets;
 }
 
 template <class Query, class Offset>
-Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offset>& to) {
+Status NetworkConsumer::lookUp(Query query, ApiTimeout timeout, LookupCallback<Offset>& to) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
-  if (query.argumentError) return query.argumentError;
+  KLAMM_TRY(guard.status());
+  KLAMM_TRY(query.validity);
 
   // track() runs the callback exactly once, even if the consumer closes or fails before the driver responds.
   const auto offsets = std::make_shared<std::map<TopicPartition, Offset>>();
@@ -1122,57 +1108,58 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offse
   });
 }
 
-Error NetworkConsumer::committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) {
-  return lookUp(CommittedQuery{partitions, checkHasGroup()}, timeout, out);
+Result<OffsetMap> NetworkConsumer::committed(const TopicPartitions& partitions, ApiTimeout timeout) {
+  return lookUp<OffsetAndMetadata>(CommittedQuery{partitions, checkHasGroup()}, timeout);
 }
 
-Error NetworkConsumer::committedAsync(const TopicPartitions& partitions, Timeout timeout,
-                                      LookupCallback<OffsetAndMetadata> callback) {
+Status NetworkConsumer::committedAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                                       LookupCallback<OffsetAndMetadata> callback) {
   return lookUp(CommittedQuery{partitions, checkHasGroup()}, timeout, callback);
 }
 
-Error NetworkConsumer::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
-                                        std::map<TopicPartition, std::int64_t>& out) {
-  return lookUp(boundaryQuery(partitions, protocol::kEarliestTimestamp), timeout, out);
+Result<std::map<TopicPartition, std::int64_t>> NetworkConsumer::beginningOffsets(const TopicPartitions& partitions,
+                                                                                 ApiTimeout timeout) {
+  return lookUp<std::int64_t>(boundaryQuery(partitions, protocol::kEarliestTimestamp), timeout);
 }
 
-Error NetworkConsumer::beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
-                                             LookupCallback<std::int64_t> callback) {
+Status NetworkConsumer::beginningOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                                              LookupCallback<std::int64_t> callback) {
   return lookUp(boundaryQuery(partitions, protocol::kEarliestTimestamp), timeout, callback);
 }
 
-Error NetworkConsumer::endOffsets(const TopicPartitions& partitions, Timeout timeout,
-                                  std::map<TopicPartition, std::int64_t>& out) {
-  return lookUp(boundaryQuery(partitions, protocol::kLatestTimestamp), timeout, out);
+Result<std::map<TopicPartition, std::int64_t>> NetworkConsumer::endOffsets(const TopicPartitions& partitions,
+                                                                           ApiTimeout timeout) {
+  return lookUp<std::int64_t>(boundaryQuery(partitions, protocol::kLatestTimestamp), timeout);
 }
 
-Error NetworkConsumer::endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
-                                       LookupCallback<std::int64_t> callback) {
+Status NetworkConsumer::endOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                                        LookupCallback<std::int64_t> callback) {
   return lookUp(boundaryQuery(partitions, protocol::kLatestTimestamp), timeout, callback);
 }
 
-Error NetworkConsumer::offsetsForTimes(const OffsetTargets& times, Timeout timeout,
-                                       std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) {
-  return lookUp(timeQuery(times), timeout, out);
+Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> NetworkConsumer::offsetsForTimes(
+    const OffsetTargets& times, ApiTimeout timeout) {
+  return lookUp<std::optional<OffsetAndTimestamp>>(timeQuery(times), timeout);
 }
 
-Error NetworkConsumer::offsetsForTimesAsync(const OffsetTargets& times, Timeout timeout,
-                                            LookupCallback<std::optional<OffsetAndTimestamp>> callback) {
+Status NetworkConsumer::offsetsForTimesAsync(const OffsetTargets& times, ApiTimeout timeout,
+                                             LookupCallback<std::optional<OffsetAndTimestamp>> callback) {
   return lookUp(timeQuery(times), timeout, callback);
 }
 
-Error NetworkConsumer::partitionsForAsync(const std::string& topic, Timeout timeout,
-                                          LookupCallback<PartitionInfo> callback) {
+Status NetworkConsumer::partitionsForAsync(const std::string& topic, ApiTimeout timeout,
+                                           LookupCallback<PartitionInfo> callback) {
   return lookUp(TopicQuery{{topic}}, timeout, callback);
 }
 
 // ---- metrics --------------------------------------------------------------------------------------------------------
 
 /// Takes no Guard, because any thread may call it.
-Error NetworkConsumer::metrics(Metrics& out) {
-  if (!owningProcess_.isCurrent()) return Guard::forkedChildError();
-  addConsumerMetrics(settings_, *shared_, *thread_, out);
-  return {};
+Result<Metrics> NetworkConsumer::metrics() {
+  if (!owningProcess_.isCurrent()) return fail(Guard::forkedChildError());
+  Metrics metrics;
+  addConsumerMetrics(settings_, *shared_, *thread_, metrics);
+  return metrics;
 }
 
 // ---- for consumeTransformProduce() ----------------------------------------------------------------------------------
@@ -1181,27 +1168,26 @@ Millis NetworkConsumer::maxPollInterval() const noexcept {
   return std::chrono::duration_cast<Millis>(settings_.group.maxPollInterval);
 }
 
-Error NetworkConsumer::holdForTransactions(bool holds) {
+Status NetworkConsumer::holdForTransactions(bool holds) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   const MutexLock lock(shared_->mutex);
   shared_->holdsForTransactions = holds;
   shared_->subscriptions.holdResets(holds);
   return {};
 }
 
-Error NetworkConsumer::heldResets(OffsetMap& out) {
+Result<OffsetMap> NetworkConsumer::heldResets() {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   const MutexLock lock(shared_->mutex);
   // The caller commits these in a transaction, which the group may refuse during a rebalance.
-  out = shared_->holdsForRejoin() ? OffsetMap() : reconciler_.withoutUnconfirmed(shared_->subscriptions.heldResets());
-  return {};
+  return shared_->holdsForRejoin() ? OffsetMap() : reconciler_.withoutUnconfirmed(shared_->subscriptions.heldResets());
 }
 
-Error NetworkConsumer::releaseResets(const OffsetMap& committed) {
+Status NetworkConsumer::releaseResets(const OffsetMap& committed) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  KLAMM_TRY(guard.status());
   const MutexLock lock(shared_->mutex);
   shared_->subscriptions.releaseResets(committed);
   return {};
@@ -1209,30 +1195,30 @@ Error NetworkConsumer::releaseResets(const OffsetMap& committed) {
 
 // ---- closing --------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::close(const CloseOptions& options) { return closeNow(options, /*isDestroyed=*/false); }
+Status NetworkConsumer::close(const CloseOptions& options) { return closeNow(options, /*isDestroyed=*/false); }
 
-Error NetworkConsumer::closeNow(const CloseOptions& options, bool isDestroyed) {
+Status NetworkConsumer::closeNow(const CloseOptions& options, bool isDestroyed) {
   if (!owningProcess_.isCurrent()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   // A consumer that has failed must still close, and closing twice is no error.
-  if (!guard.entered()) return guard.error();
-  if (closing_.isClosed()) return checkTimeout(options.timeout);
+  if (!guard.entered()) return guard.status();
+  if (closing_.isClosed()) return {};
 
   // With manual commits, no loop says what is finished, so a listener's commit could skip interrupted work. An event
   // loop that stops, and exit() inside a loop, interrupt it without an exception.
   const bool isInterrupted = unfinished_.isAsync() || (isDestroyed && unfinished_.hasIterator());
   const bool isUncommitted = isInterrupted && !closing_.hasBegun() && unfinished_.hasAny(Finished::Committed);
-  if (Error error = closing_.begin(options, !settings_.followsLoop && (isUnwinding() || isUncommitted))) return error;
+  closing_.begin(options, !settings_.followsLoop && (isUnwinding() || isUncommitted));
   // A coroutine that still holds its result was stopped in the middle of its work.
   rewind(unfinished_.atClose(isUnwinding() || (unfinished_.isAsync() && unfinished_.isHeld())));
   closing_.runToEnd();
   return {};
 }
 
-Error NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback callback) {
+Status NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback callback) {
   const Guard guard(*this);
-  if (!guard.entered()) return guard.error();
-  if (Error error = closing_.begin(options, /*abandonsRecords=*/false)) return error;
+  if (!guard.entered()) return guard.status();
+  closing_.begin(options, /*abandonsRecords=*/false);
   if (callback) closing_.whenClosed(std::move(callback));
   return {};
 }

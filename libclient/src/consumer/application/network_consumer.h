@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/process.h"
+#include "base/result.h"
 #include "consumer/application/applied_membership.h"
 #include "consumer/application/auto_committer.h"
 #include "consumer/application/close_sequence.h"
@@ -42,64 +43,65 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   static void operator delete(NetworkConsumer* backend, std::destroying_delete_t);
 
   void setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept override;
-  Error subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) override;
-  Error subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) override;
-  Error subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) override;
-  Error unsubscribe() override;
-  Error assign(TopicPartitions partitions) override;
-  Error assignment(TopicPartitions& out) override;
-  Error subscription(std::vector<std::string>& out) override;
-  Error poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options = {}) override;
-  Error poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options = {}) override;
-  Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) override;
-  Error commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) override;
-  Error putBack(const TopicPartition& partition, OffsetAndMetadata first) override;
-  Error seek(const TopicPartition& partition, OffsetAndMetadata to) override;
-  Error seekToBeginning(const TopicPartitions& partitions) override;
-  Error seekToEnd(const TopicPartitions& partitions) override;
-  Error position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) override;
-  Error committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) override;
-  Error beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
-                         std::map<TopicPartition, std::int64_t>& out) override;
-  Error endOffsets(const TopicPartitions& partitions, Timeout timeout,
-                   std::map<TopicPartition, std::int64_t>& out) override;
-  Error offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
-                        std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) override;
-  Error partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) override;
-  Error listTopics(Timeout timeout, std::map<std::string, std::vector<PartitionInfo>>& out) override;
-  Error pause(const TopicPartitions& partitions) override;
-  Error resume(const TopicPartitions& partitions) override;
-  Error paused(TopicPartitions& out) override;
-  Error positions(OffsetMap& out) override;
-  Error currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) override;
-  Error groupMetadata(ConsumerGroupMetadata& out) override;
-  Error enforceRebalance(std::string reason) override;
-  Error metrics(Metrics& out) override;
+  Status subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) override;
+  Status subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) override;
+  Status subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) override;
+  Status unsubscribe() override;
+  Status assign(TopicPartitions partitions) override;
+  Result<TopicPartitions> assignment() override;
+  Result<std::vector<std::string>> subscription() override;
+  Status poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options = {}) override;
+  Status poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options = {}) override;
+  Status commitSync(std::optional<OffsetMap> offsets, ApiTimeout timeout) override;
+  Status commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) override;
+  Status putBack(const TopicPartition& partition, OffsetAndMetadata first) override;
+  Status seek(const TopicPartition& partition, OffsetAndMetadata to) override;
+  Status seekToBeginning(const TopicPartitions& partitions) override;
+  Status seekToEnd(const TopicPartitions& partitions) override;
+  Result<std::int64_t> position(const TopicPartition& partition, ApiTimeout timeout) override;
+  Result<OffsetMap> committed(const TopicPartitions& partitions, ApiTimeout timeout) override;
+  Result<std::map<TopicPartition, std::int64_t>> beginningOffsets(const TopicPartitions& partitions,
+                                                                  ApiTimeout timeout) override;
+  Result<std::map<TopicPartition, std::int64_t>> endOffsets(const TopicPartitions& partitions,
+                                                            ApiTimeout timeout) override;
+  Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> offsetsForTimes(
+      const std::map<TopicPartition, std::int64_t>& times, ApiTimeout timeout) override;
+  Result<std::vector<PartitionInfo>> partitionsFor(const std::string& topic, ApiTimeout timeout) override;
+  Result<std::map<std::string, std::vector<PartitionInfo>>> listTopics(ApiTimeout timeout) override;
+  Status pause(const TopicPartitions& partitions) override;
+  Status resume(const TopicPartitions& partitions) override;
+  Result<TopicPartitions> paused() override;
+  Result<OffsetMap> positions() override;
+  Result<std::optional<std::int64_t>> currentLag(const TopicPartition& partition) override;
+  Result<ConsumerGroupMetadata> groupMetadata() override;
+  Status enforceRebalance(std::string reason) override;
+  Result<Metrics> metrics() override;
   [[nodiscard]] bool suitsTransactions() const noexcept override {
     return !settings_.autoCommit && settings_.fetch.readCommitted;
   }
   [[nodiscard]] Millis maxPollInterval() const noexcept override;
-  Error holdForTransactions(bool holds) override;
-  Error heldResets(OffsetMap& out) override;
-  Error releaseResets(const OffsetMap& committed) override;
+  Status holdForTransactions(bool holds) override;
+  Result<OffsetMap> heldResets() override;
+  Status releaseResets(const OffsetMap& committed) override;
   void wakeup() noexcept override;
   using ConsumerBackend::close;
-  Error close(const CloseOptions& options) override;
-  Error readyDescriptor(int& out) override;
+  Status close(const CloseOptions& options) override;
+  Result<int> readyDescriptor() override;
   /// Points to the ReadySignal, which the simulation waits on.
   [[nodiscard]] std::weak_ptr<const void> lifetime() const noexcept override { return ready_; }
-  Error extendRevocation(RevocationToken& out) override;
-  Error commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) override;
-  Error committedAsync(const TopicPartitions& partitions, Timeout timeout,
-                       LookupCallback<OffsetAndMetadata> callback) override;
-  Error beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
-                              LookupCallback<std::int64_t> callback) override;
-  Error endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
-                        LookupCallback<std::int64_t> callback) override;
-  Error offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
-                             LookupCallback<std::optional<OffsetAndTimestamp>> callback) override;
-  Error partitionsForAsync(const std::string& topic, Timeout timeout, LookupCallback<PartitionInfo> callback) override;
-  Error closeAsync(const CloseOptions& options, DoneCallback callback) override;
+  Result<RevocationToken> extendRevocation() override;
+  Status commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback) override;
+  Status committedAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                        LookupCallback<OffsetAndMetadata> callback) override;
+  Status beginningOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                               LookupCallback<std::int64_t> callback) override;
+  Status endOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
+                         LookupCallback<std::int64_t> callback) override;
+  Status offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, ApiTimeout timeout,
+                              LookupCallback<std::optional<OffsetAndTimestamp>> callback) override;
+  Status partitionsForAsync(const std::string& topic, ApiTimeout timeout,
+                            LookupCallback<PartitionInfo> callback) override;
+  Status closeAsync(const CloseOptions& options, DoneCallback callback) override;
 
  private:
   friend class ParallelAccess;
@@ -116,26 +118,26 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   };
 
   /// Checks the call, and puts back the unfinished records of the last poll.
-  [[nodiscard]] Error beginPoll(const Guard& guard, Millis timeout);
-  [[nodiscard]] Error runPoll(Guard& guard, Millis timeout, detail::FetchedRecords& out,
-                              const detail::PollOptions& options);
+  [[nodiscard]] Status beginPoll(const Guard& guard);
+  [[nodiscard]] Status runPoll(Guard& guard, Millis timeout, detail::FetchedRecords& out,
+                               const detail::PollOptions& options);
   /// Moves the positions back to the records of the last poll that are not `finished`, and forgets that poll.
   void rewind(Finished finished) noexcept;
   /// Returns the offset at which the next poll continues.
   [[nodiscard]] std::int64_t nextOffset(const PartitionState& state) const noexcept;
   [[nodiscard]] bool isUnwinding() const noexcept { return std::uncaught_exceptions() > exceptionsAtStart_; }
-  [[nodiscard]] Error closeNow(const CloseOptions& options, bool isDestroyed);
+  [[nodiscard]] Status closeNow(const CloseOptions& options, bool isDestroyed);
 
   // runPoll() calls one of these four.
   /// Runs the events and takes records. Waits for up to `timeout` if there are none.
-  [[nodiscard]] Error pollForRecords(TimePoint now, Millis timeout, detail::FetchedRecords& out,
-                                     const detail::PollOptions& options);
+  [[nodiscard]] Status pollForRecords(TimePoint now, Millis timeout, detail::FetchedRecords& out,
+                                      const detail::PollOptions& options);
   /// The first half of a binding's poll, with a PollOptions::maxRecords of 0. Does not wait.
-  [[nodiscard]] Error pollForEvents(TimePoint now, detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Status pollForEvents(TimePoint now, detail::FetchedRecords& out, const detail::PollOptions& options);
   /// The second half, with PollOptions::onlyTakes. Does not wait.
-  [[nodiscard]] Error takeRecords(detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Status takeRecords(detail::FetchedRecords& out, const detail::PollOptions& options);
   /// Performs the steps of closing after closeAsync().
-  [[nodiscard]] Error continueClose(Millis timeout);
+  [[nodiscard]] Status continueClose(Millis timeout);
 
   // The steps of a poll.
   /// Decides what poll() does, how long it waits, and when the descriptor for event loops is readable.
@@ -147,18 +149,18 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Records a poll at the precise time, and returns that time.
   TimePoint notePollNow() noexcept;
 
-  [[nodiscard]] Error runPass(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Status runPass(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options);
   /// Follows the `last` pass with one after each change, until a position advances or the poll has to end.
-  [[nodiscard]] Error awaitProgress(PollWork last, TimePoint deadline, detail::FetchedRecords& out,
-                                    const detail::PollOptions& options);
-  [[nodiscard]] Error commitAndCollect(const PollWork& work, detail::FetchedRecords& out,
-                                       const detail::PollOptions& options);
+  [[nodiscard]] Status awaitProgress(PollWork last, TimePoint deadline, detail::FetchedRecords& out,
+                                     const detail::PollOptions& options);
+  [[nodiscard]] Status commitAndCollect(const PollWork& work, detail::FetchedRecords& out,
+                                        const detail::PollOptions& options);
   /// A binding's listener may continue after it returns, or fail without an exception. If `listenerMayContinue`, the
   /// work that depends on the listener is therefore left for the next call.
-  [[nodiscard]] Error runEvents(TimePoint now, bool listenerMayContinue);
+  [[nodiscard]] Status runEvents(TimePoint now, bool listenerMayContinue);
   /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
   /// `timeout`. If that is too short, isCheckingPollInterval() stays true, and the next call continues the wait.
-  [[nodiscard]] Error checkPollInterval(TimePoint now, Millis& timeout);
+  [[nodiscard]] Status checkPollInterval(TimePoint now, Millis& timeout);
   [[nodiscard]] bool isCheckingPollInterval() const noexcept { return pollIntervalCheck_ != nullptr; }
   /// Returns the longest time that may pass between two polls while the consumer is idle.
   [[nodiscard]] Duration idlePollInterval() const noexcept;
@@ -169,26 +171,26 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void rearm() noexcept;
 
   /// Describes one topic or all of them, and retries until the timeout.
-  [[nodiscard]] Error describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out);
+  [[nodiscard]] Result<PartitionsByTopic> describeTopics(const std::optional<std::string>& only, ApiTimeout timeout);
   /// Returns true if a listener, callback or deserializer has made the current call.
   [[nodiscard]] bool isNestedCall() const noexcept { return depth_ > 1; }
-  [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
-  [[nodiscard]] Error checkHasGroup() const;
-  [[nodiscard]] Error checkSubscribable() const;
+  [[nodiscard]] TimePoint deadlineOf(ApiTimeout timeout) const;
+  [[nodiscard]] Status checkHasGroup() const;
+  [[nodiscard]] Status checkSubscribable() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
-  [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
-  [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline);
+  [[nodiscard]] Status prepareCommit(std::optional<OffsetMap>& offsets);
+  [[nodiscard]] Status commitNow(OffsetMap offsets, TimePoint deadline);
   /// See ParallelAccess::commitAsync(). `stored` may be null.
-  [[nodiscard]] Error startAsyncCommit(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored,
-                                       CommitCallback callback);
-  [[nodiscard]] Error runCommitCallbacks();
-  [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
-  [[nodiscard]] Error setPaused(const TopicPartitions& partitions, bool paused);
-  /// Runs an offset lookup. `to` is either the map to fill, which blocks, or a callback.
+  [[nodiscard]] Status startAsyncCommit(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored,
+                                        CommitCallback callback);
+  [[nodiscard]] Status runCommitCallbacks();
+  [[nodiscard]] Status reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
+  [[nodiscard]] Status setPaused(const TopicPartitions& partitions, bool paused);
+  /// These run an offset lookup. The first blocks.
+  template <class Offset, class Query>
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> lookUp(Query query, ApiTimeout timeout);
   template <class Query, class Offset>
-  [[nodiscard]] Error lookUp(Query query, Timeout timeout, std::map<TopicPartition, Offset>& to);
-  template <class Query, class Offset>
-  [[nodiscard]] Error lookUp(Query query, Timeout timeout, LookupCallback<Offset>& to);
+  [[nodiscard]] Status lookUp(Query query, ApiTimeout timeout, LookupCallback<Offset>& to);
 
   const ConsumerSettings settings_;
   const OwningProcess owningProcess_;
@@ -215,8 +217,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   std::shared_ptr<AwaitedResult<void>> pollIntervalCheck_;  ///< see checkPollInterval()
 };
 
-/// Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error,
-                                                                   const Assignors& assignors = {});
+/// Fails if the configuration is invalid.
+[[nodiscard]] Result<std::unique_ptr<NetworkConsumer>> makeNetworkConsumer(const Config& config,
+                                                                           const Assignors& assignors = {});
 
 }  // namespace klamm::consumer

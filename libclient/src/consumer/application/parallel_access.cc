@@ -14,7 +14,7 @@ OffsetMap ParallelAccess::positions() const {
   return shared_.subscriptions.allConsumed();
 }
 
-Error ParallelAccess::commitAsync(OffsetMap offsets, std::shared_ptr<OffsetMap> stored, CommitCallback callback) {
+Status ParallelAccess::commitAsync(OffsetMap offsets, std::shared_ptr<OffsetMap> stored, CommitCallback callback) {
   return consumer_.startAsyncCommit(std::move(offsets), std::move(stored), std::move(callback));
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "base/result.h"
 #include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
@@ -23,7 +24,7 @@ class ParallelAccess {
   [[nodiscard]] OffsetMap positions() const;
   /// Like NetworkConsumer::commitAsync(). Before the callback runs, `stored` gets the offsets that were stored in spite
   /// of any error.
-  [[nodiscard]] Error commitAsync(OffsetMap offsets, std::shared_ptr<OffsetMap> stored, CommitCallback callback);
+  [[nodiscard]] Status commitAsync(OffsetMap offsets, std::shared_ptr<OffsetMap> stored, CommitCallback callback);
 
   /// Holds partitions after a reset as holdForTransactions() does, but keeps reading while the member rejoins.
   void holdResets();

@@ -16,7 +16,7 @@ namespace klamm::consumer {
 struct CommittedQuery {
   using Found = OffsetMap;
   TopicPartitions targets = {};
-  Error argumentError = {};  ///< set if the call is invalid
+  Status validity = {};  ///< of the call
 
   void start(ConsumerDriver& driver, TimePoint deadline, std::function<void(Result<Found>)> done) const {
     driver.lookUpCommitted({targets, deadline, std::move(done)});
@@ -27,7 +27,7 @@ struct CommittedQuery {
 struct ListOffsetsQuery {
   using Found = FoundOffsets;
   OffsetTargets targets = {};
-  Error argumentError = {};
+  Status validity = {};
 
   void start(ConsumerDriver& driver, TimePoint deadline, OffsetQueries::Done done) const {
     driver.listOffsets(targets, deadline, std::move(done));
@@ -38,7 +38,7 @@ struct ListOffsetsQuery {
 struct TopicQuery {
   using Found = PartitionsByTopic;
   std::vector<std::string> targets = {};
-  Error argumentError = {};
+  Status validity = {};
 
   void start(ConsumerDriver& driver, TimePoint deadline, std::function<void(Result<Found>)> done) const {
     driver.describeTopics(targets.front(), deadline, std::move(done));
@@ -54,9 +54,9 @@ inline ListOffsetsQuery boundaryQuery(const TopicPartitions& partitions, std::in
 inline ListOffsetsQuery timeQuery(const OffsetTargets& times) {
   for (const auto& [partition, time] : times) {
     if (time >= 0) continue;
-    return {.argumentError = {ErrorCode::IllegalArgument, "the target time for partition " + partition.toString() +
-                                                              " is " + std::to_string(time) +
-                                                              ": the target time cannot be negative"}};
+    return {.validity =
+                fail(ErrorCode::IllegalArgument, "the target time for partition " + partition.toString() + " is " +
+                                                     std::to_string(time) + ": the target time cannot be negative")};
   }
   return {.targets = times};
 }

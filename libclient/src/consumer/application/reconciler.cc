@@ -325,9 +325,9 @@ void Reconciler::notifyRevoked(const TopicPartitions& partitions, bool lost, boo
     listener->onPartitionsRevoked(partitions);
 }
 
-Error Reconciler::extendRevocation(RevocationToken& out) {
+Result<RevocationToken> Reconciler::extendRevocation() {
   if (revocation_ == Revocation::None)
-    return Error(ErrorCode::IllegalState, "only the listener for revoked partitions can extend a revocation");
+    return fail(ErrorCode::IllegalState, "only the listener for revoked partitions can extend a revocation");
 
   // If the revocation cannot wait, the listener gets an empty token. Otherwise all tokens share one hold, and the
   // release of the last one wakes poll().
@@ -344,8 +344,7 @@ Error Reconciler::extendRevocation(RevocationToken& out) {
     });
     extension_ = hold;
   }
-  out = RevocationToken(std::move(hold));
-  return {};
+  return RevocationToken(std::move(hold));
 }
 
 /// As in Java, partitions count as lost if the listener could not commit them.

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/result.h"
 #include "base/state_table.h"
 #include "consumer/application/auto_committer.h"
 
@@ -88,7 +89,7 @@ class Reconciler {
     return !isInApplication_ && (pendingJoin_ || current_.event.revokesAll);
   }
 
-  [[nodiscard]] Error extendRevocation(RevocationToken& out);
+  [[nodiscard]] Result<RevocationToken> extendRevocation();
   /// Returns true until the application has released its RevocationTokens.
   [[nodiscard]] bool isExtended() const noexcept { return !extension_.expired(); }
   /// Notifies the listener before the member leaves its group. Abandoned partitions are reported as lost.

@@ -27,6 +27,8 @@ std::size_t countOf(const PartitionRun& run, Finished finished) noexcept {
       return std::max(run.loop.reached.get(), run.loop.passed.get());
     case Finished::Passed:
       return run.loop.passed.get();
+    case Finished::Indexed:
+      return run.loop.indexed.get();
     case Finished::Committed:
     case Finished::None:
       break;
@@ -82,6 +84,9 @@ void UnfinishedRecords::forget() noexcept {
   result->fetched.count = 0;
   result->places.clear();
   result->indexed.store(0, std::memory_order_relaxed);
+  result->subscripts.wasShown.clear();
+  result->subscripts.addresses.clear();
+  result->subscripts.isUsed.store(false, std::memory_order_relaxed);
   spare_ = std::move(result);
 }
 
@@ -136,8 +141,9 @@ Finished UnfinishedRecords::atNextPoll() const noexcept {
   if (!last_ || !followsLoop_ || hasIterator()) return Finished::All;
   if (isFinishedByJumps()) return Finished::All;
   if (countReached() > 0) return Finished::Reached;
+  if (use() == ResultUse::Thrown) return Finished::Committed;
   // A program that only counts its records, or wants none of these partitions, would get them for ever.
-  return use() == ResultUse::Thrown ? Finished::Committed : Finished::All;
+  return last_->subscripts.isUsed.load(std::memory_order_relaxed) ? Finished::Indexed : Finished::All;
 }
 
 Finished UnfinishedRecords::atAcknowledgement() const noexcept {

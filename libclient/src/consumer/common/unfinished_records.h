@@ -16,6 +16,7 @@ enum class Finished : std::uint8_t {
   All,
   Reached,    ///< those that the loop has moved past, and the one in hand
   Passed,     ///< those that it has moved past
+  Indexed,    ///< those that operator[] has shown, from the first without a gap
   Committed,  ///< only those that an explicit commit covers, which the values above include too
   None,
 };

@@ -17,13 +17,12 @@
 
 #include "consumer/driver/consumer_driver.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <type_traits>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/simulation.h"
 #include "client/commit_metadata.h"
 #include "client/errors/cause.h"
@@ -911,7 +910,7 @@ void ConsumerDriver::sendLeave(protocol::ConsumerGroupHeartbeatRequest request, 
 void ConsumerDriver::onCoordinatorChanged(const Status& status) {
   const TimePoint now = context_.clock.now();
   if (!status) {
-    const std::string group = fmt::format("group '{}'", settings_.group.groupId);
+    const std::string group = formatted("group '{}'", settings_.group.groupId);
     context_.log.info("{}: {}", group, status.error().message());
     // Without the group's name, the user would not know which ACL to ask for.
     const bool isDenied = status.error().code() == ErrorCode::GroupAuthorizationFailed;

@@ -4,12 +4,11 @@
 
 #include "consumer/fetch/decompression_limit.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <string>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::consumer {
@@ -25,8 +24,7 @@ Result<std::size_t> decompressionLimitOf(const Config& config) {
 
   const auto bytes = parseDecimal<std::int32_t>(trimmed(value));
   if (!bytes || *bytes < 0)
-    return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("{} must be an integer from 0 to {}", kLimitKey, INT32_MAX));
+    return fail(ErrorCode::InvalidClientConfig, formatted("{} must be an integer from 0 to {}", kLimitKey, INT32_MAX));
   // A lower value does not count. Configurations for librdkafka set it as the size of a response, and batches that Java
   // reads would then fail.
   return std::max(static_cast<std::size_t>(*bytes), kMaxDecompressedBatch);
@@ -34,7 +32,7 @@ Result<std::size_t> decompressionLimitOf(const Config& config) {
 
 Error withLimitAdvice(const Error& error) {
   if (error.code() != ErrorCode::MessageTooLarge) return error;
-  return {error.code(), fmt::format("{}, a limit that {} can raise", error.context(), kLimitKey)};
+  return {error.code(), formatted("{}, a limit that {} can raise", error.context(), kLimitKey)};
 }
 
 }  // namespace klamm::consumer

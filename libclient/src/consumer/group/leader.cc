@@ -8,11 +8,10 @@
 
 #include "consumer/group/leader.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "consumer/group/consumer_protocol.h"
 
 namespace klamm::consumer {
@@ -36,8 +35,8 @@ std::string findEarlyMove(const MemberSubscriptions& members, const OwnerByParti
       const auto to = next.find(partition);
       // Leaving a partition out is the correct way to take it from its owner.
       if (to == next.end() || kept.contains(partition)) continue;
-      return fmt::format("gave {} to '{}' while '{}' still owns it; a cooperative assignor must leave it out for now",
-                         partition.toString(), *to->second, member);
+      return formatted("gave {} to '{}' while '{}' still owns it; a cooperative assignor must leave it out for now",
+                       partition.toString(), *to->second, member);
     }
   }
   return {};
@@ -47,11 +46,11 @@ std::string findEarlyMove(const MemberSubscriptions& members, const OwnerByParti
 std::string findMistake(const AssignorTask& task, const MemberAssignments& assignments) {
   OwnerByPartition owners;
   for (const auto& [member, assignment] : assignments) {
-    if (!task.members.contains(member)) return fmt::format("named '{}', which is not a member of the group", member);
+    if (!task.members.contains(member)) return formatted("named '{}', which is not a member of the group", member);
     for (const TopicPartition& partition : assignment.partitions) {
       const auto [owner, isNew] = owners.emplace(partition, &member);
       if (!isNew)
-        return fmt::format("assigned {} twice, to '{}' and to '{}'", partition.toString(), *owner->second, member);
+        return formatted("assigned {} twice, to '{}' and to '{}'", partition.toString(), *owner->second, member);
     }
   }
   // As in Java, cooperative-sticky is exempt: it may overrule a claim from an old generation.
@@ -64,7 +63,7 @@ std::string findMistake(const AssignorTask& task, const MemberAssignments& assig
 Result<MemberAssignments> AssignorTask::run() const {
   MemberAssignments assignments = assignor->assign(topics, members);
   if (const std::string mistake = findMistake(*this, assignments); !mistake.empty())
-    return klamm::fail(ErrorCode::IllegalState, fmt::format("assignor '{}' {}", assignor->name(), mistake));
+    return klamm::fail(ErrorCode::IllegalState, formatted("assignor '{}' {}", assignor->name(), mistake));
   for (const auto& [member, subscription] : members) assignments.try_emplace(member);
   return assignments;
 }

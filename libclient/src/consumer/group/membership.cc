@@ -6,9 +6,8 @@
 
 #include "consumer/group/membership.h"
 
-#include <fmt/format.h>
-
 #include "base/backoff.h"
+#include "base/format.h"
 #include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
 
@@ -45,17 +44,17 @@ void Membership::emitLoss() { awaited_ = emit({.kind = GroupEvent::Kind::Lose, .
 void Membership::noteRemoval(std::string_view refusal) {
   // With KIP-848, the session timeout is a setting of the broker.
   const std::string session = settings_.protocol == GroupProtocol::Classic
-                                  ? fmt::format("session.timeout.ms ({})", millis(settings_.sessionTimeout))
+                                  ? formatted("session.timeout.ms ({})", millis(settings_.sessionTimeout))
                                   : "the broker's group.consumer.session.timeout.ms";
   noteLoss(
-      fmt::format("{}; no heartbeat arrived within {}, a rebalance took longer than max.poll.interval.ms ({}), "
-                  "or an operator removed the member",
-                  refusal, session, millis(settings_.maxPollInterval)));
+      formatted("{}; no heartbeat arrived within {}, a rebalance took longer than max.poll.interval.ms ({}), "
+                "or an operator removed the member",
+                refusal, session, millis(settings_.maxPollInterval)));
 }
 
 void Membership::notePollTimeout() {
-  noteLoss(fmt::format("poll() was not called within max.poll.interval.ms ({}); raise it, or lower max.poll.records",
-                       millis(settings_.maxPollInterval)));
+  noteLoss(formatted("poll() was not called within max.poll.interval.ms ({}); raise it, or lower max.poll.records",
+                     millis(settings_.maxPollInterval)));
 }
 
 void Membership::reportFailure(const Error& error) {

@@ -433,9 +433,9 @@ void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
   }
 }
 
-/// Returns why the commit must fail without being sent, if it must. The coordinator accepts a commit without a
-/// generation if the group is empty, so it cannot be left to refuse all of these.
-Error OffsetCommits::memberError(const Commit& commit) const {
+/// Fails if the commit must not be sent. The coordinator accepts a commit without a generation if the group is empty,
+/// so it cannot be left to refuse all of these.
+Status OffsetCommits::checkMember(const Commit& commit) const {
   if (commit.committer == Committer::Standalone) return {};
 
   // With member epochs (KIP-848), the coordinator decides, as it does for Java. But an abandoned commit may have waited
@@ -446,10 +446,10 @@ Error OffsetCommits::memberError(const Commit& commit) const {
   // As in Java's ConsumerCoordinator, the error says whether the partitions are lost (CommitFailed) or poll() may still
   // complete the rebalance. A commit that was made before the member had an assignment is refused even if the join has
   // finished since. Its offsets were not read in this generation.
-  if (Error fenced = hooks_.failure()) return fenced;
+  if (Error fenced = hooks_.failure()) return klamm::fail(std::move(fenced));
   if (!hooks_.rebalancing() && hooks_.member().generationId < 0)
-    return Error(ErrorCode::CommitFailed, "the consumer is not a member of an active group");
-  if (hooks_.rebalancing() || commit.committer == Committer::JoiningMember) return rebalanceError();
+    return klamm::fail(ErrorCode::CommitFailed, "the consumer is not a member of an active group");
+  if (hooks_.rebalancing() || commit.committer == Committer::JoiningMember) return klamm::fail(rebalanceError());
   return {};
 }
 
@@ -462,8 +462,8 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
     finish(commit, Error(ErrorCode::Cancelled, "the caller stopped waiting"));
     return;
   }
-  if (const Error error = memberError(commit)) {
-    finish(commit, error);
+  if (const Status allowed = checkMember(commit); !allowed) {
+    finish(commit, allowed.error());
     return;
   }
 

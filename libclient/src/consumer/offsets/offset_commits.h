@@ -155,7 +155,7 @@ class OffsetCommits {
   void putBack(const CommitPtr& commit);
   void sendLookup(client::NodeId node, const LookupPtr& lookup);
   void onLookupResponse(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
-  [[nodiscard]] Error memberError(const Commit& commit) const;
+  [[nodiscard]] Status checkMember(const Commit& commit) const;
 
   Settings settings_;
   client::NetworkClient& network_;

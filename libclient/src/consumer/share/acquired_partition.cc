@@ -13,13 +13,12 @@
 
 #include "consumer/share/acquired_partition.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "consumer/fetch/fetched_partition.h"
 #include "record/message_set.h"
@@ -212,9 +211,9 @@ void AcquiredPartition::noteDamage(const Error& error, AcknowledgeType outcome) 
   const std::int64_t end = rest.size() < sizeof(std::int64_t) ? INT64_MAX : loadBigEndian<std::int64_t>(rest.data());
   if (end <= unopenedRanges_.back().firstOffset) return;  // it has none of this member's records
   damage_ = Error(error.code(),
-                  fmt::format("reading {} at offset {}: {}; the batch's records are {}", acquisition_->name.toString(),
-                              unopenedRanges_.back().firstOffset, client::causeOf(error),
-                              outcome == AcknowledgeType::Reject ? "rejected" : "released"));
+                  formatted("reading {} at offset {}: {}; the batch's records are {}", acquisition_->name.toString(),
+                            unopenedRanges_.back().firstOffset, client::causeOf(error),
+                            outcome == AcknowledgeType::Reject ? "rejected" : "released"));
   damageEnd_ = end;
   damageOutcome_ = outcome;
 }

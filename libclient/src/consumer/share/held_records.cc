@@ -43,7 +43,7 @@ bool HeldRecords::canTake() const noexcept {
          (count(State::Renewing) == 0 && std::ranges::any_of(partitions_, &AcquiredPartition::hasUnread));
 }
 
-Error HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+Status HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   KLAMM_CHECK(count(State::Delivered) == 0);  // the last poll's records are acknowledged or returned
   const State state = count(State::Returning) > 0 ? State::Returning : State::Unread;
 
@@ -64,10 +64,10 @@ Error HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::
       // A bad or mismatched record is released, or every poll would fail on it. After a wakeup or an outage of the
       // schema registry, it stays, because releasing would use up the deliveries of a good record.
       if (decoder->blamesRecord) partition.releaseFirst(state);
-      return {ErrorCode::SerializationFailed, "cannot deserialize a record"};
+      return fail(ErrorCode::SerializationFailed, "cannot deserialize a record");
     }
     if (out.count > 0) continue;
-    if (Error damage = partition.takeDamage()) return damage;
+    KLAMM_TRY(toStatus(partition.takeDamage()));
   }
 
   deliver(state, out);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "consumer/share/acquired_partition.h"
 
 namespace klamm::consumer {
@@ -25,7 +26,7 @@ class HeldRecords {
   [[nodiscard]] bool canTake() const noexcept;
   /// Adds records to `out`, which must be empty. It stops at the end of the batch that reaches `limit`, or for
   /// paced records at that limit. Returns an error only if it has added none. If it throws, it has delivered none.
-  [[nodiscard]] Error take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
+  [[nodiscard]] Status take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
   /// Returns the size of all records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
   [[nodiscard]] std::optional<Millis> lockTimeout() const noexcept { return lockTimeout_; }

@@ -125,12 +125,12 @@ NetworkShareConsumer::~NetworkShareConsumer() {
   client_->close();
 }
 
-Error NetworkShareConsumer::subscribe(std::vector<std::string> topics) {
+Status NetworkShareConsumer::subscribe(std::vector<std::string> topics) {
   const Guard guard(*this);
-  if (!guard.isOpen()) return guard.error();
+  if (!guard.isOpen()) return fail(guard.error());
   for (const std::string& topic : topics) {
     if (topic.find_first_not_of(" \t\r\n") == std::string::npos)
-      return {ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic"};
+      return fail(ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic");
   }
 
   std::set<std::string> wanted(topics.begin(), topics.end());
@@ -152,11 +152,10 @@ Error NetworkShareConsumer::subscribe(std::vector<std::string> topics) {
   return {};
 }
 
-Error NetworkShareConsumer::subscription(std::vector<std::string>& out) {
+Result<std::vector<std::string>> NetworkShareConsumer::subscription() {
   const Guard guard(*this);
-  if (!guard.isOpen()) return guard.error();
-  out.assign(topics_.begin(), topics_.end());
-  return {};
+  if (!guard.isOpen()) return fail(guard.error());
+  return std::vector(topics_.begin(), topics_.end());
 }
 
 // ---- waiting --------------------------------------------------------------------------------------------------------
@@ -215,23 +214,21 @@ void NetworkShareConsumer::wakeup() noexcept {
   if (owningProcess_.isCurrent()) shared_.requestWakeup();  // a child shares the descriptor with its parent
 }
 
-Error NetworkShareConsumer::readyDescriptor(int& out) {
+Result<int> NetworkShareConsumer::readyDescriptor() {
   const Guard guard(*this);
-  if (!guard.entered()) return guard.error();
+  if (!guard.entered()) return fail(guard.error());
   if (!ready_) ready_ = std::make_shared<ReadySignal>();
   shared_.ready.store(ready_.get());
-  out = ready_->descriptor();
-  return {};
+  return ready_->descriptor();
 }
 
 // ---- polling --------------------------------------------------------------------------------------------------------
 
-Error NetworkShareConsumer::poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) {
+Status NetworkShareConsumer::poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) {
   const Guard guard(*this);
   // After closeAsync(), poll() must still work, because it completes the close.
   const bool isClosing = guard.entered() && closeBy_ && !isClosed_;
-  if (!guard.isOpen() && !isClosing) return guard.error();
-  if (Error error = checkTimeout(timeout)) return error;
+  if (!guard.isOpen() && !isClosing) return fail(guard.error());
   KLAMM_CHECK(!options.onlyTakes && options.maxRecords == SIZE_MAX);
 
   const TimePoint now = clock_.now();
@@ -245,33 +242,33 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::SharedResult& out, cons
     return {};
   }
 
-  if (Error error = beginPoll(now)) return error;
+  KLAMM_TRY(beginPoll(now));
   detail::SharedResult result = unfinished_.prepare();
-  if (Error error = awaitRecords(now, deadline, result->fetched, options)) return error;
+  KLAMM_TRY(awaitRecords(now, deadline, result->fetched, options));
   unfinished_.track(result, options.isAsync);
   out = std::move(result);
   return {};
 }
 
-Error NetworkShareConsumer::awaitRecords(TimePoint now, TimePoint deadline, detail::FetchedRecords& out,
-                                         const detail::PollOptions& options) {
+Status NetworkShareConsumer::awaitRecords(TimePoint now, TimePoint deadline, detail::FetchedRecords& out,
+                                          const detail::PollOptions& options) {
   const std::stop_callback onStop(options.stop, [this] { shared_.wake.signal(); });
   while (!options.stop.stop_requested()) {
-    if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
-    if (Error error = pollOnce(out, options)) return error;
+    if (shared_.wakeupRequested.exchange(false)) return fail(ErrorCode::Wakeup);
+    KLAMM_TRY(pollOnce(out, options));
     if (out.count > 0 || now >= deadline) return {};
     awaitWork(deadline);
     now = clock_.now();
     // Waiting inside poll() does not count against max.poll.interval.ms.
     shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
-    if (Error error = takeError()) return error;
+    KLAMM_TRY(takeError());
   }
   return {};
 }
 
 /// The steps are in Java's order. A poll that throws WakeupException has therefore already accepted the last records,
 /// and close() sends those acknowledgements.
-Error NetworkShareConsumer::beginPoll(TimePoint now) {
+Status NetworkShareConsumer::beginPoll(TimePoint now) {
   shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
   {
     const MutexLock lock(shared_.mutex);
@@ -280,7 +277,7 @@ Error NetworkShareConsumer::beginPoll(TimePoint now) {
   pollBegunAt_ = now;
   wasSubscribed_ = !topics_.empty();
 
-  if (Error error = takeError()) return error;
+  KLAMM_TRY(takeError());
   takeResults();
   const Finished finished = unfinished_.atNextPoll();
   accept(finished);
@@ -288,15 +285,15 @@ Error NetworkShareConsumer::beginPoll(TimePoint now) {
   if (!settings_.isExplicit || finished == Finished::None) held_.returnDelivered();
   unfinished_.forget();
   if (const std::size_t count = held_.count(RecordState::Delivered); count > 0) {
-    return {ErrorCode::IllegalState, fmt::format("all records must be acknowledged in explicit acknowledgement mode; "
-                                                 "the last poll has {} without an acknowledgement",
-                                                 count)};
+    return fail(ErrorCode::IllegalState, formatted("all records must be acknowledged in explicit acknowledgement mode; "
+                                                   "the last poll has {} without an acknowledgement",
+                                                   count));
   }
-  if (topics_.empty()) return {ErrorCode::IllegalState, "the consumer is not subscribed to any topics"};
+  if (topics_.empty()) return fail(ErrorCode::IllegalState, "the consumer is not subscribed to any topics");
   return {};
 }
 
-Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options) {
+Status NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options) {
   {
     const MutexLock lock(shared_.mutex);
     held_.add(shared_.acquired);
@@ -305,13 +302,13 @@ Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::
   if (!held_.empty()) held_.renewUnread(clock_.now(), unsent_);
   submit(/*isPoll=*/true);
   if (!held_.canTake()) return {};
-  Error error = take(out, options);
+  KLAMM_TRY(take(out, options));
   // There were only gaps. Acknowledge them, and ask for more records, before the poll waits.
-  if (!error && out.count == 0) submit(/*isPoll=*/true);
-  return error;
+  if (out.count == 0) submit(/*isPoll=*/true);
+  return {};
 }
 
-Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::PollOptions& options) {
+Status NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::PollOptions& options) {
   const SharePollInterruption interruption(shared_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
   if (decoder != nullptr) decoder->caller = &interruption;
@@ -321,55 +318,54 @@ Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::Poll
 
   const bool isNew = held_.count(RecordState::Returning) == 0;
   const std::uint64_t bytesBefore = held_.bytesTaken();
-  Error error = held_.take(static_cast<std::size_t>(settings_.maxPollRecords), out, decoder);
+  Status status = held_.take(static_cast<std::size_t>(settings_.maxPollRecords), out, decoder);
   // A deserializer that waits, as for a schema registry, gives up at a wakeup or a stop request. That is no fault of
   // the record, which stays for the next poll.
   const bool decoderGaveUp =
-      error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->blamesRecord;
+      errorCodeOf(status) == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->blamesRecord;
   if (decoderGaveUp && interruption.isInterrupted()) {
     const bool wasWoken = shared_.wakeupRequested.exchange(false);
-    return wasWoken ? Error(ErrorCode::Wakeup) : Error();
+    return wasWoken ? fail(ErrorCode::Wakeup) : Status();
   }
 
   // Records that return after a renewal or an unfinished loop have been counted already.
-  if (!isNew) return error;
+  if (!isNew) return status;
   const MutexLock lock(shared_.mutex);
   shared_.metrics.records += out.count;
   shared_.metrics.bytes += held_.bytesTaken() - bytesBefore;
-  return error;
+  return status;
 }
 
-Error NetworkShareConsumer::takeError() {
+Status NetworkShareConsumer::takeError() {
   const MutexLock lock(shared_.mutex);
-  if (shared_.failed) return shared_.failure;
+  if (shared_.failed) return fail(shared_.failure);
   if (shared_.errors.empty()) return {};
   Error error = std::move(shared_.errors.front());
   shared_.errors.pop_front();
-  return error;
+  return fail(std::move(error));
 }
 
-Error NetworkShareConsumer::acquisitionLockTimeoutMs(std::optional<Millis>& out) {
+Result<std::optional<Millis>> NetworkShareConsumer::acquisitionLockTimeoutMs() {
   const Guard guard(*this, /*isFastPath=*/true);
-  if (!guard.isOpen()) return guard.error();
-  out = held_.lockTimeout();
-  return {};
+  if (!guard.isOpen()) return fail(guard.error());
+  return held_.lockTimeout();
 }
 
 // ---- acknowledgements -----------------------------------------------------------------------------------------------
 
-Error NetworkShareConsumer::acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
-                                        AcknowledgeType type) {
+Status NetworkShareConsumer::acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
+                                         AcknowledgeType type) {
   const Guard guard(*this, /*isFastPath=*/true);
-  if (!guard.isOpen()) return guard.error();
+  if (!guard.isOpen()) return fail(guard.error());
   if (!settings_.isExplicit)
-    return {ErrorCode::IllegalState, "acknowledging a record requires share.acknowledgement.mode=explicit"};
+    return fail(ErrorCode::IllegalState, "acknowledging a record requires share.acknowledgement.mode=explicit");
   if (type < AcknowledgeType::Accept || type > AcknowledgeType::Renew)
-    return {ErrorCode::IllegalArgument, "the type of an acknowledgement must be accept, release, reject or renew"};
+    return fail(ErrorCode::IllegalArgument, "the type of an acknowledgement must be accept, release, reject or renew");
   if (held_.acknowledge(topic, partition, offset, type)) return {};
-  return {ErrorCode::IllegalState,
-          fmt::format("cannot acknowledge {}-{} at offset {}: the last poll did not return that record, or its "
-                      "acknowledgement was already sent",
-                      topic, partition, offset)};
+  return fail(ErrorCode::IllegalState,
+              formatted("cannot acknowledge {}-{} at offset {}: the last poll did not return that record, or its "
+                        "acknowledgement was already sent",
+                        topic, partition, offset));
 }
 
 void NetworkShareConsumer::accept(Finished finished) noexcept {
@@ -451,24 +447,23 @@ void NetworkShareConsumer::invokeCallback(const Acknowledgements& result) {
   }
 }
 
-Error NetworkShareConsumer::setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) {
+Status NetworkShareConsumer::setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) {
   const Guard guard(*this);
-  if (!guard.isOpen()) return guard.error();
+  if (!guard.isOpen()) return fail(guard.error());
   if (!callback_) takeResults();  // as in Java, it gets none of the earlier results
   callback_ = std::move(callback);
   return {};
 }
 
-Error NetworkShareConsumer::commitAsync() {
+Status NetworkShareConsumer::commitAsync() {
   const Guard guard(*this);
-  if (!guard.isOpen()) return guard.error();
+  if (!guard.isOpen()) return fail(guard.error());
   prepareCommit();
   submit(/*isPoll=*/false);
   return {};
 }
 
-Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsCallback callback) {
-  if (Error error = checkTimeout(timeout)) return error;
+Status NetworkShareConsumer::startCommit(ApiTimeout timeout, AcknowledgementResultsCallback callback) {
   prepareCommit();
   held_.takeAcknowledgements(unsent_);
 
@@ -497,78 +492,74 @@ Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsC
   });
 }
 
-Error NetworkShareConsumer::commitWithRetries(Timeout timeout, AcknowledgementResultsCallback callback) {
+Status NetworkShareConsumer::commitWithRetries(ApiTimeout timeout, AcknowledgementResultsCallback callback) {
   const Guard guard(*this);
-  if (!guard.isOpen()) return guard.error();
+  if (!guard.isOpen()) return fail(guard.error());
   return startCommit(timeout, std::move(callback));
 }
 
 /// Implements commitSync() with a timeout of 0. It sends the acknowledgements, and reports each partition as timed out.
-Error NetworkShareConsumer::commitWithoutWaiting(AcknowledgementResults& out) {
+Result<AcknowledgementResults> NetworkShareConsumer::commitWithoutWaiting() {
   prepareCommit();
   held_.takeAcknowledgements(unsent_);
-  out.clear();
+  AcknowledgementResults results;
   for (const Acknowledgements& acknowledgements : unsent_) {
     const TopicPartition& name = acknowledgements.acquisition->name;
-    out[name] = client::partitionError(ErrorCode::RequestTimedOut, "acknowledging records of", name);
+    results[name] = client::partitionError(ErrorCode::RequestTimedOut, "acknowledging records of", name);
   }
-  if (Error error = startCommit(Millis(0), {})) return error;
+  KLAMM_TRY(startCommit(Millis(0), {}));
   // As in commitSync(), a wakeup interrupts only a commit that sends something.
-  if (out.empty()) return {};
-  if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
-  return {};
+  if (!results.empty() && shared_.wakeupRequested.exchange(false)) return fail(ErrorCode::Wakeup);
+  return results;
 }
 
-Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& out) {
+Result<AcknowledgementResults> NetworkShareConsumer::commitSync(ApiTimeout timeout) {
   const Guard guard(*this);
-  if (!guard.isOpen()) return guard.error();
-  if (timeout == Millis(0)) return commitWithoutWaiting(out);
+  if (!guard.isOpen()) return fail(guard.error());
+  if (timeout == Millis(0)) return commitWithoutWaiting();
 
   // The I/O thread may set the outcome after a wakeup has ended this call, so it cannot be on the stack.
   struct Outcome {
-    AcknowledgementResults results;
-    Error error;
+    Result<AcknowledgementResults> results;
     std::atomic<bool> isSet = false;
   };
   const auto outcome = std::make_shared<Outcome>();
-  Error error = startCommit(timeout, [this, outcome](const AcknowledgementResults& results) {
+  const auto setOutcome = [this, outcome](const AcknowledgementResults& results) {
     try {
       outcome->results = results;
     } catch (const std::bad_alloc&) {
-      outcome->error = client::outOfMemory();
+      outcome->results = fail(client::outOfMemory());
     }
     outcome->isSet = true;
     shared_.wake.signal();
-  });
-  if (error) return error;
+  };
+  KLAMM_TRY(startCommit(timeout, setOutcome));
 
   // As in Java, a wakeup interrupts every commit that sends something. The driver enforces the timeout.
-  const auto hasSentNothing = [&] { return outcome->isSet && outcome->results.empty(); };
+  const auto hasSentNothing = [&] { return outcome->isSet && outcome->results && outcome->results->empty(); };
   while (!hasSentNothing()) {
-    if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
+    if (shared_.wakeupRequested.exchange(false)) return fail(ErrorCode::Wakeup);
     if (outcome->isSet) break;
     {
       const MutexLock lock(shared_.mutex);
-      if (shared_.failed) return shared_.failure;
+      if (shared_.failed) return fail(shared_.failure);
       shared_.waiting = true;
     }
     shared_.wake.waitUntil(TimePoint::max());
   }
 
   takeResults();
-  out = std::move(outcome->results);
-  return outcome->error;
+  return std::move(outcome->results);
 }
 
 // ---- closing --------------------------------------------------------------------------------------------------------
 
-Error NetworkShareConsumer::beginClose(Millis timeout) {
-  if (Error error = checkTimeout(timeout)) return error;
+void NetworkShareConsumer::beginClose(Millis timeout) {
   const TimePoint now = clock_.now();
   // A second call can only shorten the close.
   if (closeBy_) {
     closeBy_ = std::min(*closeBy_, after(now, timeout));
-    return {};
+    return;
   }
 
   // Send the outcomes that are already decided. Closing accepts nothing by itself, because the application may not have
@@ -582,7 +573,6 @@ Error NetworkShareConsumer::beginClose(Millis timeout) {
     shared_.leaveBy = now + std::min(timeout / 2, kShareLeaveDelay);
   }
   postRun();
-  return {};
 }
 
 void NetworkShareConsumer::runClose(TimePoint until) {
@@ -615,19 +605,19 @@ void NetworkShareConsumer::runClose(TimePoint until) {
   thrown.rethrow();
 }
 
-Error NetworkShareConsumer::close(Millis timeout) {
+Status NetworkShareConsumer::close(Millis timeout) {
   if (!owningProcess_.isCurrent()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
-  if (!guard.entered()) return guard.error();
-  if (Error error = beginClose(timeout)) return error;
+  if (!guard.entered()) return fail(guard.error());
+  beginClose(timeout);
   if (!isClosed_) runClose(TimePoint::max());
   return {};
 }
 
-Error NetworkShareConsumer::closeAsync(Millis timeout, DoneCallback callback) {
+Status NetworkShareConsumer::closeAsync(Millis timeout, DoneCallback callback) {
   const Guard guard(*this);
-  if (!guard.entered()) return guard.error();
-  if (Error error = beginClose(timeout)) return error;
+  if (!guard.entered()) return fail(guard.error());
+  beginClose(timeout);
   if (!callback) return {};
   if (isClosed_)
     callback({});
@@ -637,16 +627,17 @@ Error NetworkShareConsumer::closeAsync(Millis timeout, DoneCallback callback) {
 }
 
 /// Takes no Guard, and uses none of the state that belongs to the application's thread.
-Error NetworkShareConsumer::metrics(Metrics& out) {
-  if (!owningProcess_.isCurrent()) return forkedShareConsumerError();
+Result<Metrics> NetworkShareConsumer::metrics() {
+  if (!owningProcess_.isCurrent()) return fail(forkedShareConsumerError());
   const ShareMetrics counted = [this] {
     const MutexLock lock(shared_.mutex);
     return shared_.metrics;
   }();
   const TimePoint polledAt = shared_.polledAt();
   const TimePoint now = clock_.now();
+  Metrics metrics;
   const auto groupOf = [&](const char* name) {
-    return client::MetricGroup{out, name, {{"client-id", settings_.client.clientId}}};
+    return client::MetricGroup{metrics, name, {{"client-id", settings_.client.clientId}}};
   };
 
   const client::MetricGroup fetching = groupOf("consumer-share-fetch-manager-metrics");
@@ -663,30 +654,22 @@ Error NetworkShareConsumer::metrics(Metrics& out) {
   general.add("last-poll-seconds-ago", polledAt == TimePoint() ? -1 : secondsSince(polledAt, now));
   general.addSummary("time-between-poll", counted.pollGap.summary(now));
   groupOf("consumer-metrics").addConnections(client_->network().stats());
-  return {};
+  return metrics;
 }
 
 }  // namespace klamm::consumer
 
 namespace klamm::detail {
 
-std::unique_ptr<ShareConsumerBackend> makeShareConsumerBackend(const Config& config, Error& error) {
+Result<std::unique_ptr<ShareConsumerBackend>> makeShareConsumerBackend(const Config& config) {
   const CancellationGuard noCancel;
   client::CheckedConfig checked(config, ClientKind::Consumer);
   auto settings = consumer::ShareSettings::from(checked.config());
   checked.add(settings);
-  if (const Status valid = checked.status(); !valid) {
-    error = valid.error();
-    return nullptr;
-  }
+  KLAMM_TRY(checked.status());
   auto client = client::Client::start(settings->client, client::logOf(config, settings->client.clientId));
-  if (!client) {
-    error = client.error();
-    return nullptr;
-  }
-  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  return std::unique_ptr<ShareConsumerBackend>(
-      ::new consumer::NetworkShareConsumer(std::move(*settings), std::move(*client)));
+  if (!client) return fail(client.error());
+  return std::make_unique<consumer::NetworkShareConsumer>(std::move(*settings), std::move(*client));
 }
 
 }  // namespace klamm::detail

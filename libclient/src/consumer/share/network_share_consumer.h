@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/process.h"
+#include "base/result.h"
 #include "consumer/common/unfinished_records.h"
 #include "consumer/share/held_records.h"
 #include "consumer/share/share_consumer_driver.h"
@@ -29,23 +30,24 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   /// Does nothing in a forked child, because the resources belong to the parent.
   static void operator delete(NetworkShareConsumer* backend, std::destroying_delete_t);
 
-  Error subscribe(std::vector<std::string> topics) override;
-  Error unsubscribe() override { return subscribe({}); }
-  Error subscription(std::vector<std::string>& out) override;
-  Error poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) override;
-  Error acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset, AcknowledgeType type) override;
-  Error commitSync(Timeout timeout, AcknowledgementResults& out) override;
-  Error commitAsync() override;
-  Error setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) override;
-  Error acquisitionLockTimeoutMs(std::optional<Millis>& out) override;
-  Error metrics(Metrics& out) override;
+  Status subscribe(std::vector<std::string> topics) override;
+  Status unsubscribe() override { return subscribe({}); }
+  Result<std::vector<std::string>> subscription() override;
+  Status poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) override;
+  Status acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
+                     AcknowledgeType type) override;
+  Result<AcknowledgementResults> commitSync(ApiTimeout timeout) override;
+  Status commitAsync() override;
+  Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) override;
+  Result<std::optional<Millis>> acquisitionLockTimeoutMs() override;
+  Result<Metrics> metrics() override;
   void wakeup() noexcept override;
-  Error close(Millis timeout) override;
-  Error readyDescriptor(int& out) override;
+  Status close(Millis timeout) override;
+  Result<int> readyDescriptor() override;
   /// Points to the ReadySignal, which the simulation waits on.
   [[nodiscard]] std::weak_ptr<const void> lifetime() const noexcept override { return ready_; }
-  Error commitWithRetries(Timeout timeout, AcknowledgementResultsCallback callback) override;
-  Error closeAsync(Millis timeout, DoneCallback callback) override;
+  Status commitWithRetries(ApiTimeout timeout, AcknowledgementResultsCallback callback) override;
+  Status closeAsync(Millis timeout, DoneCallback callback) override;
 
  private:
   class Guard;
@@ -57,12 +59,12 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   void awaitWork(TimePoint deadline);
   void postRun();
 
-  [[nodiscard]] Error beginPoll(TimePoint now);
-  [[nodiscard]] Error awaitRecords(TimePoint now, TimePoint deadline, detail::FetchedRecords& out,
-                                   const detail::PollOptions& options);
-  [[nodiscard]] Error pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options);
-  [[nodiscard]] Error take(detail::FetchedRecords& out, const detail::PollOptions& options);
-  [[nodiscard]] Error takeError();
+  [[nodiscard]] Status beginPoll(TimePoint now);
+  [[nodiscard]] Status awaitRecords(TimePoint now, TimePoint deadline, detail::FetchedRecords& out,
+                                    const detail::PollOptions& options);
+  [[nodiscard]] Status pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Status take(detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Status takeError();
   /// Applies the results of acknowledgements, and passes them to the callback.
   void takeResults();
   void invokeCallback(const Acknowledgements& result);
@@ -71,10 +73,10 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   void prepareCommit();
   /// Hands the acknowledgements to the driver. With `isPoll`, also joins the group and asks for records if necessary.
   void submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit = nullptr);
-  [[nodiscard]] Error startCommit(Timeout timeout, AcknowledgementResultsCallback callback);
-  [[nodiscard]] Error commitWithoutWaiting(AcknowledgementResults& out);
+  [[nodiscard]] Status startCommit(ApiTimeout timeout, AcknowledgementResultsCallback callback);
+  [[nodiscard]] Result<AcknowledgementResults> commitWithoutWaiting();
 
-  [[nodiscard]] Error beginClose(Millis timeout);
+  void beginClose(Millis timeout);
   /// Completes the close, unless that takes until after `until`.
   void runClose(TimePoint until);
 

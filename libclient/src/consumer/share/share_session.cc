@@ -206,7 +206,7 @@ protocol::ShareAcknowledgeRequest ShareSession::makeAcknowledgeRequest(Goal goal
 // ---- responses ------------------------------------------------------------------------------------------------------
 
 template <class Response>
-Error ShareSession::finishRequest(const Result<Response>& response, ShareResults& out) {
+Status ShareSession::finishRequest(const Result<Response>& response, ShareResults& out) {
   KLAMM_CHECK(hasRequestInFlight_);
   hasRequestInFlight_ = false;
   Error error = response ? Error(response->errorCode, response->errorMessage.value_or("")) : response.error();
@@ -226,7 +226,7 @@ Error ShareSession::finishRequest(const Result<Response>& response, ShareResults
 
   if (!error) return {};
   for (auto& [id, acknowledgements] : sent_) acknowledgements.error = error;
-  return error;
+  return fail(std::move(error));
 }
 
 void ShareSession::setResult(const SharePartitionId& id, const Error& error, std::int32_t lockTimeoutMs) {
@@ -242,7 +242,7 @@ void ShareSession::finishSent(ShareResults& out) {
 }
 
 void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, TimePoint now, ShareResults& out) {
-  if (const Error error = finishRequest(response, out)) {
+  if (!finishRequest(response, out)) {
     ++failures_;
     fetchRetryAt_ = now + settings_.backoff.after(failures_);
   } else {
@@ -309,7 +309,7 @@ void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetc
 
 void ShareSession::onResponse(const Result<protocol::ShareAcknowledgeResponse>& response, TimePoint now,
                               ShareResults& out) {
-  if (const Error error = finishRequest(response, out); !error) {
+  if (finishRequest(response, out)) {
     for (const auto& topic : response->responses) {
       for (const auto& data : topic.partitions)
         setResult({topic.topicId, data.partitionIndex}, {data.errorCode, data.errorMessage.value_or("")},

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/result.h"
 #include "client/metadata/metadata.h"
 #include "consumer/share/acknowledgements.h"
 #include "consumer/share/acquired_partition.h"
@@ -75,7 +76,7 @@ class ShareSession {
   void takeQueued();
   /// Advances or ends the session. Returns the error of the whole request.
   template <class Response>
-  [[nodiscard]] Error finishRequest(const Result<Response>& response, ShareResults& out);
+  [[nodiscard]] Status finishRequest(const Result<Response>& response, ShareResults& out);
   void adaptToQuota(const ShareResults& fetched, bool isThrottled, TimePoint now) noexcept;
   void readPartitions(protocol::ShareFetchResponse& response, TimePoint now, ShareResults& out);
   void readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,

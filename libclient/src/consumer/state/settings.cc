@@ -94,8 +94,7 @@ Status checkProtocol(const Config& config, const GroupSettings& group, const Ass
   return problems.status();
 }
 
-// When it inlines this function, GCC 12 wrongly warns that a message exceeds its string.
-[[gnu::noinline]] Status checkGroup(const Config& config, const ConsumerSettings& settings) {
+Status checkGroup(const Config& config, const ConsumerSettings& settings) {
   Problems problems;
   if (config.has(key::shareAcknowledgementMode.name))
     problems.add("share.acknowledgement.mode is only for share consumers");

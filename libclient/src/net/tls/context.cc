@@ -1,6 +1,5 @@
 #include "net/tls/context.h"
 
-#include <fmt/format.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
 #include "net/tls/peer_verification.h"
@@ -71,8 +71,8 @@ class ContextBuilder {
 
  private:
   template <class... Args>
-  [[nodiscard]] auto refuse(fmt::format_string<Args...> format, Args&&... args) const {
-    return fail(code_, fmt::format(format, std::forward<Args>(args)...));
+  [[nodiscard]] auto refuse(std::format_string<Args...> format, Args&&... args) const {
+    return fail(code_, formatted(format, std::forward<Args>(args)...));
   }
 
   void setOptions() {
@@ -105,7 +105,7 @@ class ContextBuilder {
         return refuse("Invalid value {} for configuration ssl.cipher.suites: no such cipher suite is available", name);
       const bool is13 = std::strcmp(SSL_CIPHER_get_version(cipher), "TLSv1.3") == 0;
       std::string& list = is13 ? modern : older;
-      list += fmt::format("{}{}", list.empty() ? "" : ":", SSL_CIPHER_get_name(cipher));
+      list += formatted("{}{}", list.empty() ? "" : ":", SSL_CIPHER_get_name(cipher));
     }
     const bool use13 = !modern.empty() && settings_.tls13;
     const bool use12 = !older.empty() && settings_.tls12;

@@ -1,6 +1,5 @@
 #include "net/tls/engine.h"
 
-#include <fmt/format.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/http_peer.h"
 #include "net/tls/empty_subject.h"
 #include "net/tls/failure.h"
@@ -76,7 +76,7 @@ Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsCont
   // "kafka.example." is the absolute form of a name, which certificates do not carry.
   const std::string name = host.size() > 1 && host.back() == '.' ? host.substr(0, host.size() - 1) : host;
   if (!isNumeric(host) && SSL_set_tlsext_host_name(ssl, name.c_str()) != 1) {
-    return fail(ErrorCode::TlsFailed, fmt::format("{}: the host name cannot be sent in a TLS handshake", peer));
+    return fail(ErrorCode::TlsFailed, formatted("{}: the host name cannot be sent in a TLS handshake", peer));
   }
   if (context->checksHost()) {
     X509_VERIFY_PARAM* expected = SSL_get0_param(ssl);
@@ -84,7 +84,7 @@ Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsCont
     const bool set = isNumeric(host) ? X509_VERIFY_PARAM_set1_ip_asc(expected, address.c_str()) == 1
                                      : X509_VERIFY_PARAM_set1_host(expected, name.c_str(), 0) == 1;
     if (!set)
-      return fail(ErrorCode::TlsFailed, fmt::format("{}: the host name cannot be compared with a certificate", peer));
+      return fail(ErrorCode::TlsFailed, formatted("{}: the host name cannot be compared with a certificate", peer));
   }
   return std::unique_ptr<TlsEngine>(new TlsEngine(std::move(context), std::move(session), std::move(peer)));
 }
@@ -107,7 +107,7 @@ Status TlsEngine::onReceived(BytesView bytes) {
   if (!established_) {
     if (handshakeBytes_ == 0 && !beginsRecord(bytes.front())) {
       if (context_->role() == TlsRole::Client && beginsHttpResponse(bytes))
-        return fail(ErrorCode::TlsFailed, fmt::format("{}: {}", peer_, kPortSpeaksHttp));
+        return fail(ErrorCode::TlsFailed, formatted("{}: {}", peer_, kPortSpeaksHttp));
       // Send an alert so that a plaintext client can tell that this is a TLS port. FrameReader recognizes it.
       constexpr unsigned char kUnexpectedMessage[] = {21, 3, 3, 0, 2, 2, 10};
       if (context_->role() == TlsRole::Server)
@@ -116,7 +116,7 @@ Status TlsEngine::onReceived(BytesView bytes) {
     }
     handshakeBytes_ += bytes.size();
     if (handshakeBytes_ > kMaxHandshake)
-      return fail(ErrorCode::TlsFailed, fmt::format("{}: the handshake is longer than {} bytes", peer_, kMaxHandshake));
+      return fail(ErrorCode::TlsFailed, formatted("{}: the handshake is longer than {} bytes", peer_, kMaxHandshake));
   }
   if (BIO_write(session_->in, bytes.data(), static_cast<int>(bytes.size())) != static_cast<int>(bytes.size())) {
     return fail(ErrorCode::NetworkException, peer_ + ": out of memory for received data");

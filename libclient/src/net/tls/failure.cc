@@ -1,6 +1,5 @@
 #include "net/tls/failure.h"
 
-#include <fmt/format.h>
 #include <openssl/x509v3.h>
 
 #include <charconv>
@@ -8,6 +7,7 @@
 #include <optional>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "net/tls/openssl.h"
 #include "net/tls/peer_verification.h"
@@ -45,7 +45,7 @@ constexpr int kMaxNames = 6;
       if (static_cast<unsigned char>(c) < 0x20 || static_cast<unsigned char>(c) > 0x7e) c = '?';
     }
     if (host.empty()) continue;
-    text += fmt::format("{}{}", text.empty() ? "" : ", ", shortened(host));
+    text += formatted("{}{}", text.empty() ? "" : ", ", shortened(host));
     ++shown;
   }
   GENERAL_NAMES_free(names);
@@ -57,36 +57,36 @@ constexpr int kMaxNames = 6;
 /// Explains why the peer's certificate was rejected.
 [[nodiscard]] std::string refusedCertificate(const FailedSession& session, X509* certificate, long result) {
   const auto kind = peerKind(session.context->role());
-  const std::string subject = certificate == nullptr ? fmt::format("the certificate of the {}", kind)
-                                                     : fmt::format("the certificate of the {} ({})", kind,
-                                                                   shownSubject(X509_get_subject_name(certificate)));
+  const std::string subject = certificate == nullptr ? formatted("the certificate of the {}", kind)
+                                                     : formatted("the certificate of the {} ({})", kind,
+                                                                 shownSubject(X509_get_subject_name(certificate)));
   switch (result) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-      return fmt::format("{} expired on {}: it must be renewed", subject,
-                         certificate == nullptr ? "an unknown date" : timeText(X509_get0_notAfter(certificate)));
+      return formatted("{} expired on {}: it must be renewed", subject,
+                       certificate == nullptr ? "an unknown date" : timeText(X509_get0_notAfter(certificate)));
     case X509_V_ERR_CERT_NOT_YET_VALID:
-      return fmt::format("{} is not valid until {}: check the clocks of both machines", subject,
-                         certificate == nullptr ? "later" : timeText(X509_get0_notBefore(certificate)));
+      return formatted("{} is not valid until {}: check the clocks of both machines", subject,
+                       certificate == nullptr ? "later" : timeText(X509_get0_notBefore(certificate)));
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-      return fmt::format("{} is self-signed and not in the trust store: if it is the right one, add it to {}", subject,
-                         kTrust);
+      return formatted("{} is self-signed and not in the trust store: if it is the right one, add it to {}", subject,
+                       kTrust);
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-      return fmt::format("{} was issued by {}, which is not in the trust store: add the issuer's certificate to {}",
-                         subject, certificate == nullptr ? "somebody" : shownSubject(X509_get_issuer_name(certificate)),
-                         kTrust);
+      return formatted("{} was issued by {}, which is not in the trust store: add the issuer's certificate to {}",
+                       subject, certificate == nullptr ? "somebody" : shownSubject(X509_get_issuer_name(certificate)),
+                       kTrust);
     case X509_V_ERR_CA_MD_TOO_WEAK:
-      return fmt::format("{} {}", subject, weakSignature(certificate));
+      return formatted("{} {}", subject, weakSignature(certificate));
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return fmt::format(
+      return formatted(
           "{} is for {} and not for this host: connect using one of these names, or get a certificate for this one (an "
           "empty ssl.endpoint.identification.algorithm disables the check)",
           subject, certificate == nullptr ? "other hosts" : hostsOf(certificate));
     default:
-      return fmt::format("{} was rejected: {}", subject, X509_verify_cert_error_string(result));
+      return formatted("{} was rejected: {}", subject, X509_verify_cert_error_string(result));
   }
 }
 
@@ -94,8 +94,8 @@ constexpr int kMaxNames = 6;
 [[nodiscard]] std::string alerted(const FailedSession& session, int alert) {
   const bool client = session.context->role() == TlsRole::Client;
   const auto kind = peerKind(session.context->role());
-  const std::string name = fmt::format("alert '{}'", SSL_alert_desc_string_long(alert));
-  const auto demands = [&] { return fmt::format("the broker requires a client certificate ({}): set {}", name, kOwn); };
+  const std::string name = formatted("alert '{}'", SSL_alert_desc_string_long(alert));
+  const auto demands = [&] { return formatted("the broker requires a client certificate ({}): set {}", name, kOwn); };
   switch (alert) {
     case SSL_AD_CERTIFICATE_REQUIRED:
       return demands();
@@ -108,29 +108,29 @@ constexpr int kMaxNames = 6;
     case SSL_AD_ACCESS_DENIED:
       if (client && !session.context->hasCertificate()) return demands();
       if (client)
-        return fmt::format(
+        return formatted(
             "the broker rejected the certificate in our key store ({}): its trust store must contain the issuer of "
             "that certificate",
             name);
-      return fmt::format(
+      return formatted(
           "the client rejected this broker's certificate ({}): its trust store must contain the issuer, and the host "
           "name must match",
           name);
     case SSL_AD_PROTOCOL_VERSION:
-      return fmt::format("the {} does not support {} ({}): see ssl.enabled.protocols on both sides", kind,
-                         session.context->versions(), name);
+      return formatted("the {} does not support {} ({}): see ssl.enabled.protocols on both sides", kind,
+                       session.context->versions(), name);
     case SSL_AD_HANDSHAKE_FAILURE:
     case SSL_AD_INSUFFICIENT_SECURITY:
       if (client && !session.context->hasCertificate() && SSL_get0_peer_CA_list(session.ssl) != nullptr)
         return demands();
-      return fmt::format(
+      return formatted(
           "the {} found no version, cipher suite or certificate in common ({}): see ssl.enabled.protocols, "
           "ssl.cipher.suites and the key stores of both sides",
           kind, name);
     case SSL_AD_UNRECOGNIZED_NAME:
-      return fmt::format("the broker does not know this host name ({})", name);
+      return formatted("the broker does not know this host name ({})", name);
     default:
-      return fmt::format("the {} ended the TLS session: {}", kind, name);
+      return formatted("the {} ended the TLS session: {}", kind, name);
   }
 }
 
@@ -146,18 +146,17 @@ constexpr int kMaxNames = 6;
     case SSL_R_WRONG_SSL_VERSION:
     case SSL_R_UNKNOWN_PROTOCOL:
     case SSL_R_INAPPROPRIATE_FALLBACK:
-      return fmt::format("the {} does not support {}: see ssl.enabled.protocols on both sides", kind,
-                         session.context->versions());
+      return formatted("the {} does not support {}: see ssl.enabled.protocols on both sides", kind,
+                       session.context->versions());
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_NO_CIPHERS_AVAILABLE:
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
-      return fmt::format(
-          "the two sides have no cipher suite in common: see ssl.cipher.suites and ssl.enabled.protocols");
+      return formatted("the two sides have no cipher suite in common: see ssl.cipher.suites and ssl.enabled.protocols");
     default:
       break;
   }
   const char* text = ERR_reason_error_string(error);
-  return fmt::format("the {} violated the TLS protocol: {}", kind, text == nullptr ? "unknown reason" : text);
+  return formatted("the {} violated the TLS protocol: {}", kind, text == nullptr ? "unknown reason" : text);
 }
 
 /// Returns the peer's alert, if that is the reason for an error of the SSL library.
@@ -186,7 +185,7 @@ FailureText describeFailure(const FailedSession& session) {
   const unsigned long error = takeError();
   const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
   const auto withPrefix = [&](const std::string& problem, bool isRetriableFailure = false) {
-    return FailureText{fmt::format("{}: {}", session.peer, problem), isRetriableFailure};
+    return FailureText{formatted("{}: {}", session.peer, problem), isRetriableFailure};
   };
   X509* const refused = refusedCertificateOf(session.ssl);
   if (refused != nullptr || reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
@@ -200,8 +199,8 @@ std::string weakSignature(X509* certificate) {
   int digest = NID_undef;
   if (certificate != nullptr) X509_get_signature_info(certificate, &digest, nullptr, nullptr, nullptr);
   const char* name = digest == NID_undef ? "an algorithm" : OBJ_nid2sn(digest);
-  return fmt::format("is signed with {}, which is too weak: reissue it with SHA-256 (openssl x509 -req -sha256)",
-                     digest == NID_sha1 ? "SHA-1" : name);
+  return formatted("is signed with {}, which is too weak: reissue it with SHA-256 (openssl x509 -req -sha256)",
+                   digest == NID_sha1 ? "SHA-1" : name);
 }
 
 bool quotesTlsRefusal(std::string_view message) {
@@ -224,23 +223,22 @@ bool quotesTlsRefusal(std::string_view message) {
 
 std::string notTls(const std::string& peer, TlsRole role) {
   if (role == TlsRole::Client)
-    return fmt::format(
-        "{}: the broker responded in plaintext: this port does not use TLS (security.protocol=PLAINTEXT?)", peer);
-  return fmt::format("{}: the client sent plaintext to a TLS listener (its security.protocol must be SSL)", peer);
+    return formatted("{}: the broker responded in plaintext: this port does not use TLS (security.protocol=PLAINTEXT?)",
+                     peer);
+  return formatted("{}: the client sent plaintext to a TLS listener (its security.protocol must be SSL)", peer);
 }
 
 std::string earlyEnd(const std::string& peer, const TlsContext& context, bool established, std::size_t received) {
   if (context.role() == TlsRole::Server)
-    return fmt::format("{}: the client closed the connection during the TLS handshake", peer);
+    return formatted("{}: the client closed the connection during the TLS handshake", peer);
   if (established) {
-    return fmt::format(
-        "{}: the broker closed the connection right after the TLS handshake{}", peer,
-        context.hasCertificate() ? "" : fmt::format(" (if it requires a client certificate, set {})", kOwn));
+    return formatted("{}: the broker closed the connection right after the TLS handshake{}", peer,
+                     context.hasCertificate() ? "" : formatted(" (if it requires a client certificate, set {})", kOwn));
   }
   if (received == 0)
-    return fmt::format("{}: the broker closed the connection without a TLS handshake: check that this port uses TLS",
-                       peer);
-  return fmt::format("{}: the broker closed the connection during the TLS handshake", peer);
+    return formatted("{}: the broker closed the connection without a TLS handshake: check that this port uses TLS",
+                     peer);
+  return formatted("{}: the broker closed the connection during the TLS handshake", peer);
 }
 
 }  // namespace klamm::net

@@ -1,9 +1,9 @@
 #include "net/tls/java_store.h"
 
-#include <fmt/format.h>
 #include <openssl/pem.h>
 
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "net/tls/openssl.h"
 #include "net/tls/store_formats.h"
 
@@ -24,7 +24,7 @@ constexpr std::string_view kJceksMagic = "\xce\xce\xce\xce";
   return fail(ErrorCode::InvalidConfig,
               bytes.starts_with(kJceksMagic)
                   ? "the format JCEKS is not supported: convert it with keytool -importkeystore -deststoretype PKCS12"
-                  : fmt::format("the file is not in PEM, PKCS12 or JKS format; {}", kPemAdvice));
+                  : formatted("the file is not in PEM, PKCS12 or JKS format; {}", kPemAdvice));
 }
 
 }  // namespace
@@ -51,19 +51,19 @@ std::string pemBlock(const char* label, std::string_view der) {
   return textOf([&](BIO* bio) { PEM_write_bio(bio, label, "", unsignedData(der), static_cast<long>(der.size())); });
 }
 
-tl::unexpected<Error> damagedStore(std::string_view format) {
-  return fail(ErrorCode::InvalidConfig, fmt::format("the file is not a complete {} store{}", format,
-                                                    format == "PKCS12" ? ". If it is DER, convert it to PEM" : ""));
+std::unexpected<Error> damagedStore(std::string_view format) {
+  return fail(ErrorCode::InvalidConfig, formatted("the file is not a complete {} store{}", format,
+                                                  format == "PKCS12" ? ". If it is DER, convert it to PEM" : ""));
 }
 
-tl::unexpected<Error> wrongStorePassword(const StoreAccess& access) {
+std::unexpected<Error> wrongStorePassword(const StoreAccess& access) {
   const std::string_view key = access.needsKey ? "ssl.keystore.password" : "ssl.truststore.password";
   return fail(ErrorCode::InvalidConfig, access.password.empty()
-                                            ? fmt::format("the store has a password: set {}", key)
-                                            : fmt::format("{} is wrong, or the file is damaged", key));
+                                            ? formatted("the store has a password: set {}", key)
+                                            : formatted("{} is wrong, or the file is damaged", key));
 }
 
-tl::unexpected<Error> wrongKeyPassword(const StoreAccess& access) {
+std::unexpected<Error> wrongKeyPassword(const StoreAccess& access) {
   if (access.passwordOfKey().empty()) return wrongStorePassword(access);
   return fail(ErrorCode::InvalidConfig, access.keyPassword.empty()
                                             ? "the private key has a password of its own: set ssl.key.password"

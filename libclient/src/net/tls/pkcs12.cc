@@ -1,7 +1,6 @@
 // Walks the bags of a PKCS12 file. OpenSSL's PKCS12_parse() will not do: it takes one password for store and key, hides
 // Java's mark on trusted certificates, runs any number of iterations, and finds old ciphers only in the global context.
 
-#include <fmt/format.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <openssl/x509v3.h>
@@ -11,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "net/tls/openssl.h"
 #include "net/tls/store_formats.h"
 
@@ -116,7 +116,7 @@ class Pkcs12Reader {
     if (iterations < 1) return fail(ErrorCode::InvalidConfig, "the store's password hash is not supported");
     if (iterations > iterationsLeft_) {
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("the store needs more than {} iterations of its password hash", access_.maxIterations));
+                  formatted("the store needs more than {} iterations of its password hash", access_.maxIterations));
     }
     iterationsLeft_ -= iterations;
     return {};

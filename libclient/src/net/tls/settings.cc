@@ -1,9 +1,8 @@
 #include "net/tls/settings.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/problems.h"
 #include "base/read_file.h"
 #include "base/text.h"
@@ -37,7 +36,7 @@ constexpr std::size_t kMaxStoreMiB = 16;
     const std::size_t named = begin == std::string::npos ? begin : text.find(kDashes, begin + kBegin.size());
     if (named == std::string::npos) return result + text.substr(at);
     const std::string label = text.substr(begin + kBegin.size(), named - begin - kBegin.size());
-    const std::string ending = fmt::format("-----END {}-----", label);
+    const std::string ending = formatted("-----END {}-----", label);
     const std::size_t body = named + kDashes.size();
     const std::size_t end = text.find(ending, body);
     if (end == std::string::npos) return result + text.substr(at);
@@ -52,7 +51,7 @@ constexpr std::size_t kMaxStoreMiB = 16;
         if (base64[slash + 1] == 'n' || base64[slash + 1] == 'r') base64[slash] = base64[slash + 1] = ' ';
       }
       std::erase_if(base64, [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); });
-      result += fmt::format("-----BEGIN {}-----\n", label);
+      result += formatted("-----BEGIN {}-----\n", label);
       for (std::size_t i = 0; i < base64.size(); i += kLine) result += base64.substr(i, kLine) + '\n';
     }
     result += ending + '\n';
@@ -80,8 +79,8 @@ class TlsSettingsReader {
 
  private:
   template <class... Args>
-  [[nodiscard]] auto refuse(fmt::format_string<Args...> format, Args&&... args) const {
-    return fail(code_, fmt::format(format, std::forward<Args>(args)...));
+  [[nodiscard]] auto refuse(std::format_string<Args...> format, Args&&... args) const {
+    return fail(code_, formatted(format, std::forward<Args>(args)...));
   }
   /// Kafka trims every value, even a password.
   [[nodiscard]] std::string text(std::string_view key, std::string_view fallback = {}) const {
@@ -174,7 +173,7 @@ class TlsSettingsReader {
     }
     KLAMM_TRY_ASSIGN(StoreContents store, readStore("ssl.truststore.location", "ssl.truststore.password"));
     settings.trusted = std::move(store.trusted);
-    settings.trustedFrom = fmt::format("ssl.truststore.location={}", text("ssl.truststore.location"));
+    settings.trustedFrom = formatted("ssl.truststore.location={}", text("ssl.truststore.location"));
     return {};
   }
 
@@ -204,7 +203,7 @@ class TlsSettingsReader {
     KLAMM_TRY_ASSIGN(StoreContents store, readStore("ssl.keystore.location", "ssl.keystore.password"));
     settings.privateKey = std::move(store.privateKey);
     settings.certificateChain = std::move(store.certificateChain);
-    settings.keyFrom = fmt::format("ssl.keystore.location={}", text("ssl.keystore.location"));
+    settings.keyFrom = formatted("ssl.keystore.location={}", text("ssl.keystore.location"));
     return {};
   }
 
@@ -246,7 +245,7 @@ Status refusePemAsPath(std::string_view key, std::string_view path, ErrorCode co
   const bool isBase64 = path.size() >= 64 && (path.starts_with('M') || path.starts_with("LS0t")) &&
                         path.substr(0, 64).find_first_of(".-_") == std::string_view::npos;
   if (!isBase64 && path.find("-----BEGIN ") == std::string_view::npos) return {};
-  return fail(code, fmt::format("{} has PEM text in place of a path", key));
+  return fail(code, formatted("{} has PEM text in place of a path", key));
 }
 
 Result<TlsSettings> tlsSettings(const TlsLookUp& lookUp, TlsRole role, ErrorCode code) {

@@ -14,9 +14,9 @@ namespace klamm::net {
 /// Wraps DER bytes in "-----BEGIN `label`-----" and its end line.
 [[nodiscard]] std::string pemBlock(const char* label, std::string_view der);
 
-[[nodiscard]] tl::unexpected<Error> damagedStore(std::string_view format);
-[[nodiscard]] tl::unexpected<Error> wrongStorePassword(const StoreAccess& access);
-[[nodiscard]] tl::unexpected<Error> wrongKeyPassword(const StoreAccess& access);
+[[nodiscard]] std::unexpected<Error> damagedStore(std::string_view format);
+[[nodiscard]] std::unexpected<Error> wrongStorePassword(const StoreAccess& access);
+[[nodiscard]] std::unexpected<Error> wrongKeyPassword(const StoreAccess& access);
 
 [[nodiscard]] inline const unsigned char* unsignedData(std::string_view bytes) noexcept {
   return reinterpret_cast<const unsigned char*>(bytes.data());

@@ -1,6 +1,5 @@
 #include "net/tls/subject.h"
 
-#include <fmt/format.h>
 #include <openssl/asn1.h>
 #include <openssl/objects.h>
 
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 
 namespace klamm::net {
@@ -81,12 +81,12 @@ constexpr std::size_t kShown = 200;
   const ASN1_OBJECT* object = X509_NAME_ENTRY_get_object(entry);
   const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
   const std::string_view known = keyword(OBJ_obj2nid(object));
-  if (known.empty()) return fmt::format("{}={}", numberOf(object), hexOf(value));
+  if (known.empty()) return formatted("{}={}", numberOf(object), hexOf(value));
   unsigned char* utf8 = nullptr;
   const int length = ASN1_STRING_to_UTF8(&utf8, value);
-  if (length < 0) return fmt::format("{}={}", known, hexOf(value));
+  if (length < 0) return formatted("{}={}", known, hexOf(value));
   std::string text =
-      fmt::format("{}={}", known, escaped({reinterpret_cast<const char*>(utf8), static_cast<std::size_t>(length)}));
+      formatted("{}={}", known, escaped({reinterpret_cast<const char*>(utf8), static_cast<std::size_t>(length)}));
   OPENSSL_free(utf8);
   return text;
 }

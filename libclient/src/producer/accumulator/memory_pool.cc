@@ -14,14 +14,13 @@
 
 #include "producer/accumulator/memory_pool.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <bit>
 #include <iterator>
 #include <new>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/platform/pages.h"
 
 namespace klamm::producer {
@@ -41,7 +40,7 @@ constexpr std::int64_t kSpareBytes = std::int64_t{2} << 20;
 
 Error noMemoryFor(std::size_t bytes) {
   return {ErrorCode::BufferExhausted,
-          fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes)};
+          formatted("buffer.memory is full: no room for {} bytes within max.block.ms", bytes)};
 }
 
 /// Each chunk that was lent keeps the pool alive, so all bytes are back now.
@@ -127,7 +126,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   // This request could never be granted, and would block the whole line until its deadline.
   if (bytes > capacity_) {
     return fail(ErrorCode::MessageTooLarge,
-                fmt::format("The record needs {} bytes; buffer.memory is {}.", bytes, capacity_));
+                formatted("The record needs {} bytes; buffer.memory is {}.", bytes, capacity_));
   }
 
   Waiter self{static_cast<std::int64_t>(bytes)};

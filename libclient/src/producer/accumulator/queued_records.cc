@@ -46,7 +46,7 @@ Status QueuedRecords::push(Topic& topic, const detail::BytesRecord& record, Send
 
   // Refuse the record if the producer is closed or the transaction has ended, or if it has no room and cannot wait.
   const MutexLock lock(mutex_);
-  if (Error error = options.checkAccepted()) return fail(std::move(error));
+  KLAMM_TRY(options.checkAccepted());
   queued.hadRoom = takeRoom(topic, queued, options.batchBytes);
   if (!queued.hadRoom && !options.waitsForRoom)
     return fail(ErrorCode::WouldBlock, "buffer.memory has no room for a record that has to wait");
@@ -55,9 +55,9 @@ Status QueuedRecords::push(Topic& topic, const detail::BytesRecord& record, Send
 
   queued.generation = outstanding_.begin();
   // Either a concurrent commit waits for this record, or we see that the commit has begun.
-  if (Error error = options.checkAccepted()) {
+  if (Status accepted = options.checkAccepted(); !accepted) {
     outstanding_.end(queued.generation);
-    return fail(std::move(error));
+    return accepted;
   }
 
   // The record is accepted, and nothing below can fail.

@@ -58,7 +58,7 @@ class QueuedRecords {
     std::size_t batchBytes;  ///< the size of a batch with only this record; at most buffer.memory
     TimePoint deadline;
     bool waitsForRoom;  ///< if there is no room, the record gets its place in the queue but no memory
-    std::function<Error()> checkAccepted;  ///< returns why the producer accepts no records
+    std::function<Status()> checkAccepted;  ///< returns why the producer accepts no records
   };
   /// Adds a copy of the record, and moves from `callback` only on success. Fails with WouldBlock if there is no room.
   [[nodiscard]] Status push(Topic& topic, const detail::BytesRecord& record, SendCallback& callback,

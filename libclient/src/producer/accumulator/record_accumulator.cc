@@ -16,13 +16,12 @@
 
 #include "producer/accumulator/record_accumulator.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <bit>
 #include <string>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/platform/pages.h"
 #include "producer/accumulator/send_future.h"
 
@@ -190,12 +189,12 @@ Status RecordAccumulator::enqueue(Topic& topic, const detail::BytesRecord& recor
   // fail later.
   if (needed > settings_.bufferMemory) {
     return fail(ErrorCode::MessageTooLarge,
-                fmt::format("The record needs {} bytes; buffer.memory is {}.", needed, settings_.bufferMemory));
+                formatted("The record needs {} bytes; buffer.memory is {}.", needed, settings_.bufferMemory));
   }
 
   // This error has no text, so the check cannot throw. The caller knows the reason.
   const auto checkAccepted = [this, transaction] {
-    return accepts(transaction) ? Error() : Error(closed() ? ErrorCode::Closed : ErrorCode::IllegalState);
+    return accepts(transaction) ? Status() : fail(closed() ? ErrorCode::Closed : ErrorCode::IllegalState);
   };
   return queued_.push(topic, record, callback,
                       {.batchBytes = needed,

@@ -19,6 +19,7 @@
 #include <new>
 #include <utility>
 
+#include "base/result.h"
 #include "base/time_limit.h"
 #include "client/logging/stderr_log.h"
 #include "producer/accumulator/partition.h"
@@ -123,9 +124,9 @@ bool SendState::waitUntil(TimePoint deadline) {
   return true;
 }
 
-RecordMetadata SendState::read() {
+Result<RecordMetadata> SendState::read() {
   isReported_ = true;
-  if (error_) throwError(error_);
+  if (error_) return fail(error_);
   return sent_;
 }
 
@@ -165,7 +166,9 @@ detail::SendState& SendFuture::state() const {
   return *state_;
 }
 
-RecordMetadata SendFuture::get() {
+RecordMetadata SendFuture::get() { return valueOrThrow(result()); }
+
+Result<RecordMetadata> SendFuture::result() {
   wait();
   return std::exchange(state_, nullptr)->read();
 }

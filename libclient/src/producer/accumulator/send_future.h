@@ -67,8 +67,8 @@ class SendState {
   [[nodiscard]] bool isReady() const noexcept { return isReady_.load(std::memory_order_acquire); }
   /// Returns false on timeout.
   bool waitUntil(TimePoint deadline) KLAMM_EXCLUDES(mutex_);
-  /// Returns the metadata or throws the error. Requires isReady().
-  [[nodiscard]] RecordMetadata read();
+  /// Requires isReady().
+  [[nodiscard]] Result<RecordMetadata> read();
 
  private:
   std::shared_ptr<producer::FutureLink> link_;  ///< null until setProducer()

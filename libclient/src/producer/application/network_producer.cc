@@ -14,7 +14,6 @@
 
 #include "producer/application/network_producer.h"
 
-#include <fmt/format.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/detail/producer_interceptors.h>
 #include <klamm/exceptions.h>
@@ -25,6 +24,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/time_limit.h"
 #include "client/config/checked_config.h"
 #include "client/config/client_config.h"
@@ -38,7 +38,7 @@ constexpr int kJavaSendBuffer = 128 * 1024;
 
 /// A forked child shares the parent's sockets and sequences, and its copies of the locks may be held forever.
 Error forkedChildError(std::string_view call) {
-  return Error(ErrorCode::IllegalState, fmt::format("cannot {} in a forked child: create a new producer there", call))
+  return Error(ErrorCode::IllegalState, formatted("cannot {} in a forked child: create a new producer there", call))
       .asFatal();
 }
 
@@ -46,23 +46,23 @@ Error closedEarly() { return {ErrorCode::Closed, "the producer was closed before
 
 std::string nextClientId() {
   static std::atomic<int> count = 0;  // as in Java, keeps producers distinct in broker logs and quotas
-  return fmt::format("producer-{}", count.fetch_add(1, std::memory_order_relaxed) + 1);
+  return formatted("producer-{}", count.fetch_add(1, std::memory_order_relaxed) + 1);
 }
 
 Error flushTimedOut(Millis timeout) {
   return {
       ErrorCode::RequestTimedOut,
-      fmt::format("flush() timed out after {} ms; the producer keeps sending the remaining records", timeout.count())};
+      formatted("flush() timed out after {} ms; the producer keeps sending the remaining records", timeout.count())};
 }
 
-Error checkOffsets(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
+Status checkOffsets(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
   // Only a member has a generation, so the coordinator would reject this commit (KIP-447). Java refuses it too.
   if (group.generationId > 0 && group.memberId.empty())
-    return {ErrorCode::IllegalArgument, "the group metadata has a generation but no member id"};
+    return fail(ErrorCode::IllegalArgument, "the group metadata has a generation but no member id");
   for (const auto& [partition, offset] : offsets) {
     if (offset.offset >= 0) continue;
-    return {ErrorCode::IllegalArgument,
-            fmt::format("the offset of {} must be 0 or more, not {}", partition.toString(), offset.offset)};
+    return fail(ErrorCode::IllegalArgument,
+                formatted("the offset of {} must be 0 or more, not {}", partition.toString(), offset.offset));
   }
   return {};
 }
@@ -132,17 +132,17 @@ NetworkProducer::~NetworkProducer() {
   futures_->detach();
 }
 
-Error NetworkProducer::checkUsable(std::string_view call) const {
-  if (!owningProcess_.isCurrent()) return forkedChildError(call);
+Status NetworkProducer::checkUsable(std::string_view call) const {
+  if (!owningProcess_.isCurrent()) return fail(forkedChildError(call));
   if (closing_.load(std::memory_order_acquire))
-    return {ErrorCode::Closed, fmt::format("cannot {} after close()", call)};
-  return failure();
+    return fail(ErrorCode::Closed, formatted("cannot {} after close()", call));
+  return checkNotFailed();
 }
 
 // ---- records --------------------------------------------------------------------------------------------------------
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take only this path.
-[[gnu::flatten]] Error NetworkProducer::send(const detail::BytesRecord& record, SendCallback&& callback) {
+[[gnu::flatten]] Status NetworkProducer::send(const detail::BytesRecord& record, SendCallback&& callback) {
   const RecordAccumulator::AppendResult appended = appendToOpen(record, callback);
   if (appended.queue == nullptr) [[unlikely]]
     return sendSlowPath(record, callback, SendMode::Block);
@@ -152,39 +152,39 @@ Error NetworkProducer::checkUsable(std::string_view call) const {
 }
 
 /// Only the slow path tells the future its batch, so that records with a callback do not pay for that.
-Error NetworkProducer::sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) {
+Status NetworkProducer::sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) {
   record.future->setProducer(futures_);
   return sendSlowPath(record, callback, SendMode::Block);
 }
 
-Error NetworkProducer::trySend(const detail::BytesRecord& record, SendCallback&& callback) {
+Status NetworkProducer::trySend(const detail::BytesRecord& record, SendCallback&& callback) {
   return sendWithoutBlocking(record, callback, SendMode::Refuse);
 }
 
-Error NetworkProducer::sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) {
+Status NetworkProducer::sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) {
   return sendWithoutBlocking(record, callback, SendMode::Queue);
 }
 
-Error NetworkProducer::sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) {
+Status NetworkProducer::sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) {
   return sendWithoutBlocking(record, callback, SendMode::WaitForRoom);
 }
 
-Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode) {
+Status NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode) {
   if (const RecordAccumulator::AppendResult appended = appendToOpen(record, callback); appended.queue != nullptr) {
     if (appended.readyNow) appender_.afterAppend(appended);
     return {};
   }
 
-  Error error = sendSlowPath(record, callback, mode);
+  Status status = sendSlowPath(record, callback, mode);
   // Tell whenWritable() what to wait for. A record above max.request.size needs no memory, because its next attempt
   // fails as soon as the metadata is there.
-  if (error.code() == ErrorCode::WouldBlock) {
+  if (errorCodeOf(status) == ErrorCode::WouldBlock) {
     refused_.remember({.topic = std::string(record.topic),
                        .partition = record.partition.value_or(-1),
                        .bytes = appender_.checkSize(record) ? accumulator_.memoryFor(record) : 0,
                        .refusedAt = clock_.now()});
   }
-  return error;
+  return status;
 }
 
 /// Returns a null queue if the record was not appended and needs the slow path. `readyNow` means that a batch need not
@@ -210,11 +210,11 @@ RecordAccumulator::AppendResult NetworkProducer::appendToOpen(const detail::Byte
   return accumulator_.appendToOpen(*topic, partition, record, callback);
 }
 
-[[gnu::noinline]] Error NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback,
-                                                      SendMode mode) {
+[[gnu::noinline]] Status NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback,
+                                                       SendMode mode) {
   // Read this before checkSend(). Otherwise the transaction could end in between, and the record would join the next.
   const unsigned transaction = record.transaction.value_or(transactionNumber());
-  if (Error error = checkSend(record)) return error;
+  KLAMM_TRY(checkSend(record));
 
   const bool mayBlock = mode == SendMode::Block;
   const Result<RecordAccumulator::AppendResult> appended = appender_.append(record, callback, transaction, mayBlock);
@@ -224,23 +224,23 @@ RecordAccumulator::AppendResult NetworkProducer::appendToOpen(const detail::Byte
   }
 
   // The record is in no batch. If it only has to wait, it may be queued, and enqueue() then returns no error.
-  Error refusal = enqueue(record, callback, transaction, mode, appended.error());
-  if (!refusal) return {};
+  Status queued = enqueue(record, callback, transaction, mode, appended.error());
+  if (queued) return {};
 
   // WouldBlock asks the application to repeat the send. After the end of the transaction, that would put the record
   // into the next one, so the send fails instead. Without transactional.id, hasEnded() is always false.
-  if (refusal.code() == ErrorCode::WouldBlock && !hasEnded(transaction)) return refusal;
-  return failRecord(record, callback, transaction, std::move(refusal));
+  if (errorCodeOf(queued) == ErrorCode::WouldBlock && !hasEnded(transaction)) return queued;
+  return failRecord(record, callback, transaction, std::move(queued).error());
 }
 
-Error NetworkProducer::checkSend(const detail::BytesRecord& record) const {
-  if (Error error = checkUsable("send")) return error;
+Status NetworkProducer::checkSend(const detail::BytesRecord& record) const {
+  KLAMM_TRY(checkUsable("send"));
   if (record.partition && *record.partition < 0)
-    return {ErrorCode::IllegalArgument, fmt::format("the partition must be 0 or more, not {}", *record.partition)};
+    return fail(ErrorCode::IllegalArgument, formatted("the partition must be 0 or more, not {}", *record.partition));
   if (record.timestamp && *record.timestamp < 0)
-    return {ErrorCode::IllegalArgument, fmt::format("the timestamp must be 0 or more, not {}", *record.timestamp)};
+    return fail(ErrorCode::IllegalArgument, formatted("the timestamp must be 0 or more, not {}", *record.timestamp));
   // A transactional producer may send only inside an open transaction.
-  if (transactions_ != nullptr && !accumulator_.acceptsRecords()) return transactions_->sendError();
+  if (transactions_ != nullptr && !accumulator_.acceptsRecords()) return fail(transactions_->sendError());
   return {};
 }
 
@@ -267,18 +267,18 @@ bool NetworkProducer::queuesInCallback(const detail::BytesRecord& record, const 
          std::cmp_less(record.partition.value_or(0), topic->partitionCount());
 }
 
-Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
-                               SendMode mode, const Error& refusal) {
+Status NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
+                                SendMode mode, const Error& refusal) {
   // Waiting cures only a lack of metadata or memory. A send() outside a callback has waited for max.block.ms already.
   const bool couldWait =
       mode == SendMode::Block ? queuesInCallback(record, refusal) : refusal.code() == ErrorCode::WouldBlock;
-  if (!couldWait) return refusal;
+  if (!couldWait) return fail(refusal);
 
   // trySend() queues nothing. If the broker has denied the topic since the last attempt, report that. Otherwise an
   // application that repeats the call would get WouldBlock forever.
   if (mode == SendMode::Refuse) {
     const Error denial = refused_.takeDenial(record.topic);
-    return denial ? denial : refusal;
+    return fail(denial ? denial : refusal);
   }
 
   Topic& topic = accumulator_.topics().findOrAdd(record.topic);
@@ -286,14 +286,13 @@ Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& 
   if (queued) queued = accumulator_.enqueue(topic, record, callback, transaction, mode == SendMode::WaitForRoom);
   if (queued) return {};
   // send() never reports WouldBlock. If the queues are full, the record fails with its first error.
-  return mode == SendMode::Block && queued.error().code() == ErrorCode::WouldBlock ? refusal : queued.error();
+  return mode == SendMode::Block && errorCodeOf(queued) == ErrorCode::WouldBlock ? fail(refusal) : queued;
 }
 
-Error NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
-                                  Error refusal) {
+Status NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
+                                   Error refusal) {
   // If the client has failed, the refusal is only a consequence. Report the cause.
-  Error error = failure();
-  if (!error) error = std::move(refusal);
+  Error error = checkNotFailed().error_or(std::move(refusal));
 
   if (transactions_ != nullptr) {
     // send() may have blocked for a long time. If the transaction has ended meanwhile, this record belongs to none.
@@ -301,7 +300,7 @@ Error NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallbac
     // The refused record may have counted as outstanding for a moment. A commit that saw this would wait forever,
     // because no response follows.
     sender_.driveOrDefer();
-    if (!inTransaction) return transactions_->sendError();
+    if (!inTransaction) return fail(transactions_->sendError());
     error = *inTransaction;
   }
 
@@ -309,8 +308,8 @@ Error NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallbac
   return {};
 }
 
-Error NetworkProducer::whenWritable(DoneCallback callback) {
-  if (Error error = checkUsable("wait for room to send")) return error;
+Status NetworkProducer::whenWritable(DoneCallback callback) {
+  KLAMM_TRY(checkUsable("wait for room to send"));
   const RefusedSend refused = refused_.take();
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
 
@@ -332,31 +331,30 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
 
 // ---- metadata and metrics -------------------------------------------------------------------------------------------
 
-Error NetworkProducer::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
-  if (Error error = checkUsable("look up partitions")) return error;
-  return topics_.partitionsFor(topic, partitions);
+Result<std::vector<PartitionInfo>> NetworkProducer::partitionsFor(std::string_view topic) {
+  KLAMM_TRY(checkUsable("look up partitions"));
+  return topics_.partitionsFor(topic);
 }
 
-Error NetworkProducer::tryPartitionCount(std::string_view name, std::int32_t& count) {
-  if (Error error = checkUsable("look up partitions")) return error;
-  if (name.empty()) return {ErrorCode::InvalidTopicException, "the topic's name is empty"};
+Result<std::int32_t> NetworkProducer::tryPartitionCount(std::string_view name) {
+  KLAMM_TRY(checkUsable("look up partitions"));
+  if (name.empty()) return fail(ErrorCode::InvalidTopicException, "the topic's name is empty");
 
   TimePoint deadline = RecordAccumulator::kNeverWait;
   const Result<Topic*> topic = topics_.usableTopic({.topic = name}, deadline);
-  if (!topic && topic.error().code() != ErrorCode::WouldBlock) return topic.error();
+  if (!topic && topic.error().code() != ErrorCode::WouldBlock) return fail(topic.error());
   if (topic) {
     topics_.touch(**topic);
-    count = static_cast<std::int32_t>((*topic)->partitionCount());
-    return {};
+    return static_cast<std::int32_t>((*topic)->partitionCount());
   }
 
   // The lookup goes on in the background, and whenWritable() waits for it.
   refused_.remember({.topic = std::string(name), .refusedAt = clock_.now()});
-  return {ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name)};
+  return fail(ErrorCode::WouldBlock, formatted("the metadata of topic '{}' has not arrived yet", name));
 }
 
 Metrics NetworkProducer::metrics() const {
-  if (!owningProcess_.isCurrent()) throwError(checkUsable("read metrics"));
+  if (!owningProcess_.isCurrent()) throwError(forkedChildError("read metrics"));
   SendReport report = sender_.metrics();
   report.total.errors += appender_.unbatchedErrors();
   return producerMetrics(report, accumulator_, *client_, clock_);
@@ -378,46 +376,47 @@ std::unique_ptr<TransactionDriver> NetworkProducer::makeTransactions(Random& ran
                                              drive, client_->log());
 }
 
-Error NetworkProducer::checkTransactional(TransactionCall call) const {
-  if (Error error = checkUsable(nameOf(call)); error || transactions_ != nullptr) return error;
-  return {ErrorCode::IllegalState, fmt::format("cannot {} without transactional.id", nameOf(call))};
+Status NetworkProducer::checkTransactional(TransactionCall call) const {
+  KLAMM_TRY(checkUsable(nameOf(call)));
+  if (transactions_ != nullptr) return {};
+  return fail(ErrorCode::IllegalState, formatted("cannot {} without transactional.id", nameOf(call)));
 }
 
-Error NetworkProducer::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
-  if (Error error = checkTransactional(call)) return error;
+Status NetworkProducer::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+  KLAMM_TRY(checkTransactional(call));
   // A callback would block the thread that must receive the coordinator's response. Only Begin needs no response.
   if (client_->loop().runsHere() && call != TransactionCall::Begin)
-    return {ErrorCode::IllegalState, fmt::format("cannot {} from a callback", nameOf(call))};
+    return fail(ErrorCode::IllegalState, formatted("cannot {} from a callback", nameOf(call)));
   return transactions_->call(call, std::move(offsets));
 }
 
-Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
-  if (Error error = checkOffsets(offsets, group)) return error;
+Status NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
+  KLAMM_TRY(checkOffsets(offsets, group));
   return transact(TransactionCall::SendOffsets, std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
 }
 
-Error NetworkProducer::initTransactionsAsync(DoneCallback callback) {
+Status NetworkProducer::initTransactionsAsync(DoneCallback callback) {
   return transactAsync(TransactionCall::Init, std::move(callback));
 }
 
-Error NetworkProducer::sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
-                                                     DoneCallback callback) {
-  if (Error error = checkOffsets(offsets, group)) return error;
+Status NetworkProducer::sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                      DoneCallback callback) {
+  KLAMM_TRY(checkOffsets(offsets, group));
   return transactAsync(TransactionCall::SendOffsets, std::move(callback),
                        std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
 }
 
-Error NetworkProducer::commitTransactionAsync(DoneCallback callback) {
+Status NetworkProducer::commitTransactionAsync(DoneCallback callback) {
   return transactAsync(TransactionCall::Commit, std::move(callback));
 }
 
-Error NetworkProducer::abortTransactionAsync(DoneCallback callback) {
+Status NetworkProducer::abortTransactionAsync(DoneCallback callback) {
   return transactAsync(TransactionCall::Abort, std::move(callback));
 }
 
-Error NetworkProducer::transactAsync(TransactionCall call, DoneCallback callback,
-                                     const std::shared_ptr<const GroupOffsets>& offsets) {
-  if (Error error = checkTransactional(call)) return error;
+Status NetworkProducer::transactAsync(TransactionCall call, DoneCallback callback,
+                                      const std::shared_ptr<const GroupOffsets>& offsets) {
+  KLAMM_TRY(checkTransactional(call));
   return callbacks_.track(std::move(callback), client_->log(),
                           [&](const DoneCallback& done) { startTransactionCall(call, offsets, done); });
 }
@@ -425,8 +424,8 @@ Error NetworkProducer::transactAsync(TransactionCall call, DoneCallback callback
 void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,
                                            const DoneCallback& done) {
   // The result is known at once if the call is refused, has nothing to do, or repeats one that has finished since.
-  if (const std::optional<Error> result = transactions_->beginCall(call, std::move(offsets))) {
-    done(*result);
+  if (const std::optional<Status> result = transactions_->beginCall(call, std::move(offsets))) {
+    done(result->error_or({}));
     return;
   }
 
@@ -435,19 +434,18 @@ void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr
     // `then` also runs at the deadline. endCall() returns a timeout if there is still no result.
     waits_.add({.condition = [this] { return transactions_->hasResult(); },
                 .deadline = clock_.now() + settings_.maxBlock,
-                .then = [this, call, done](bool) { done(transactions_->endCall(call)); }});
+                .then = [this, call, done](bool) { done(transactions_->endCall(call).error_or({})); }});
   } catch (const std::bad_alloc&) {  // as after a timeout, the application repeats the call
-    done(transactions_->endCall(call));
+    done(transactions_->endCall(call).error_or({}));
   }
 }
 
 // ---- flush and close ------------------------------------------------------------------------------------------------
 
-Error NetworkProducer::flush(Millis timeout) {
-  if (!owningProcess_.isCurrent()) return forkedChildError("flush");
+Status NetworkProducer::flush(Millis timeout) {
+  if (!owningProcess_.isCurrent()) return fail(forkedChildError("flush"));
   // flush() waits for all callbacks, so inside one it would wait for itself.
-  if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
-  if (Error error = checkTimeout(timeout)) return error;
+  if (client_->loop().runsHere()) return fail(ErrorCode::IllegalState, "cannot call flush() from a callback");
 
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
   const RecordAccumulator::LingerSuspension noLinger(accumulator_);
@@ -455,13 +453,12 @@ Error NetworkProducer::flush(Millis timeout) {
   const std::uint64_t next = accumulator_.outstanding().nextGeneration();
   sender_.driveOrDefer();
   // The wait also ends if the client fails, and that must not look like a successful flush.
-  if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return failure();
-  return flushTimedOut(timeout);
+  if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return checkNotFailed();
+  return fail(flushTimedOut(timeout));
 }
 
-Error NetworkProducer::flushAsync(Millis timeout, DoneCallback callback) {
-  if (Error error = checkUsable("flush")) return error;
-  if (Error error = checkTimeout(timeout)) return error;
+Status NetworkProducer::flushAsync(Millis timeout, DoneCallback callback) {
+  KLAMM_TRY(checkUsable("flush"));
   return callbacks_.track(std::move(callback), client_->log(), [&](const DoneCallback& done) {
     afterRecords(after(clock_.now(), timeout), [=](bool isMet) { done(isMet ? Error() : flushTimedOut(timeout)); });
   });
@@ -478,9 +475,7 @@ void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)>
   sender_.driveOrDefer();
 }
 
-Error NetworkProducer::beginClose(Millis timeout) {
-  if (Error error = checkTimeout(timeout)) return error;
-
+void NetworkProducer::beginClose(Millis timeout) {
   closing_.store(true, std::memory_order_release);
   // Fail the sends that wait for memory. Their records are in no batch yet, so close() would not wait for them.
   accumulator_.pool().endWaits();
@@ -489,7 +484,6 @@ Error NetworkProducer::beginClose(Millis timeout) {
   // error must be able to rely on no later record being sent. close() in a callback calls this again with a timeout
   // of 0. Only closeAsync() with a longer one lets the records go on.
   if (timeout == Millis(0) && client_->loop().runsHere()) sender_.stop(closedEarly());
-  return {};
 }
 
 /// Limits what close() does after the records, so that an unreachable broker does not block it for its whole timeout.
@@ -501,10 +495,10 @@ Duration NetworkProducer::lastRequestTimeout() const {
                  : settings_.requestTimeout;
 }
 
-Error NetworkProducer::close(Millis timeout) {
+Status NetworkProducer::close(Millis timeout) {
   const detail::CancellationGuard noCancel;
   if (!owningProcess_.isCurrent()) return {};  // an exiting child must not send its parent's records
-  if (Error error = beginClose(timeout)) return error;
+  beginClose(timeout);
 
   // A callback cannot wait for the records, so its timeout becomes 0, as in Java. The callback of each record that then
   // fails may call close() again, and only the first call needs to act.
@@ -542,22 +536,22 @@ Error NetworkProducer::close(Millis timeout) {
   return {};
 }
 
-Error NetworkProducer::closeAsync(Millis timeout, DoneCallback callback) {
+Status NetworkProducer::closeAsync(Millis timeout, DoneCallback callback) {
   const detail::CancellationGuard noCancel;
   if (!owningProcess_.isCurrent()) return checkUsable("close the producer");
 
   const DoneCallback closed = [callback = std::move(callback)](const Error&) {
     if (callback) callback({});  // however the producer ends, it is closed
   };
-  if (Error error = beginClose(timeout)) return error;
+  beginClose(timeout);
 
   // The callback stays pending until the last step of any close fails all pending callbacks. If that has happened
   // already, track() refuses it, and the producer is closed.
   const TimePoint deadline = after(clock_.now(), timeout);
-  const Error ended = callbacks_.track(closed, client_->log(), [&](const DoneCallback&) {
+  const Status tracked = callbacks_.track(closed, client_->log(), [&](const DoneCallback&) {
     afterRecords(deadline, [this, deadline](bool) { closeAfterRecords(deadline); });
   });
-  if (ended) closed(ended);
+  if (!tracked) closed(tracked.error());
   return {};
 }
 
@@ -651,8 +645,8 @@ void logUnobservedFailure(const Config& config, std::string_view topic, const Er
   }
 }
 
-Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
-                          std::unique_ptr<ProducerBackend>& backend) {
+Result<std::unique_ptr<ProducerBackend>> makeProducerBackend(const Config& config,
+                                                             std::shared_ptr<Partitioner> partitioner) {
   const CancellationGuard noCancel;
   client::CheckedConfig checked(config, ClientKind::Producer);
   auto settings = producer::producerSettings(checked.config(), client::logOf(config));
@@ -662,7 +656,7 @@ Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> par
       settings && settings->transactionalId ? "producer-" + *settings->transactionalId : producer::nextClientId();
   auto common = client::clientSettings(checked.config(), ClientKind::Producer, clientId);
   checked.add(common);
-  if (const Status valid = checked.status(); !valid) return valid.error();
+  KLAMM_TRY(checked.status());
 
   // The sender limits Produce requests. Leave spare slots so that they do not block metadata requests.
   common->maxInFlight = settings->maxInFlight + 2;
@@ -674,11 +668,9 @@ Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> par
 
   const Log log = client::logOf(config, common->clientId);
   auto client = client::Client::start(*std::move(common), log);
-  if (!client) return client.error();
-  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
-  backend.reset(::new producer::NetworkProducer(*settings, *std::move(client), std::move(partitioner), systemClock(),
-                                                systemRandom()));
-  return {};
+  if (!client) return fail(client.error());
+  return std::make_unique<producer::NetworkProducer>(*settings, *std::move(client), std::move(partitioner),
+                                                     systemClock(), systemRandom());
 }
 
 }  // namespace klamm::detail

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/process.h"
 #include "base/random.h"
+#include "base/result.h"
 #include "client/client.h"
 #include "client/pending_callbacks.h"
 #include "net/spare_timer.h"
@@ -39,29 +40,29 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// If one of its own callbacks destroys the producer, a temporary thread closes and frees it.
   static void operator delete(NetworkProducer* backend, std::destroying_delete_t);
 
-  [[nodiscard]] Error send(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Error sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Error flush(Millis timeout) override;
-  [[nodiscard]] Error initTransactions() override { return transact(TransactionCall::Init); }
-  [[nodiscard]] Error beginTransaction() override { return transact(TransactionCall::Begin); }
-  [[nodiscard]] Error sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) override;
-  [[nodiscard]] Error commitTransaction() override { return transact(TransactionCall::Commit); }
-  [[nodiscard]] Error abortTransaction() override { return transact(TransactionCall::Abort); }
-  [[nodiscard]] Error close(Millis timeout) override;
-  [[nodiscard]] Error partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) override;
+  [[nodiscard]] Status send(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Status sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Status flush(Millis timeout) override;
+  [[nodiscard]] Status initTransactions() override { return transact(TransactionCall::Init); }
+  [[nodiscard]] Status beginTransaction() override { return transact(TransactionCall::Begin); }
+  [[nodiscard]] Status sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) override;
+  [[nodiscard]] Status commitTransaction() override { return transact(TransactionCall::Commit); }
+  [[nodiscard]] Status abortTransaction() override { return transact(TransactionCall::Abort); }
+  [[nodiscard]] Status close(Millis timeout) override;
+  [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic) override;
   [[nodiscard]] Metrics metrics() const override;
-  [[nodiscard]] Error trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Error tryPartitionCount(std::string_view name, std::int32_t& count) override;
-  [[nodiscard]] Error whenWritable(DoneCallback callback) override;
-  [[nodiscard]] Error sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Error sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Error flushAsync(Millis timeout, DoneCallback callback) override;
-  [[nodiscard]] Error initTransactionsAsync(DoneCallback callback) override;
-  [[nodiscard]] Error sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
-                                                    DoneCallback callback) override;
-  [[nodiscard]] Error commitTransactionAsync(DoneCallback callback) override;
-  [[nodiscard]] Error abortTransactionAsync(DoneCallback callback) override;
-  [[nodiscard]] Error closeAsync(Millis timeout, DoneCallback callback) override;
+  [[nodiscard]] Status trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Result<std::int32_t> tryPartitionCount(std::string_view name) override;
+  [[nodiscard]] Status whenWritable(DoneCallback callback) override;
+  [[nodiscard]] Status sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Status sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Status flushAsync(Millis timeout, DoneCallback callback) override;
+  [[nodiscard]] Status initTransactionsAsync(DoneCallback callback) override;
+  [[nodiscard]] Status sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                     DoneCallback callback) override;
+  [[nodiscard]] Status commitTransactionAsync(DoneCallback callback) override;
+  [[nodiscard]] Status abortTransactionAsync(DoneCallback callback) override;
+  [[nodiscard]] Status closeAsync(Millis timeout, DoneCallback callback) override;
   [[nodiscard]] unsigned transactionNumber() const noexcept override { return accumulator_.transactionNumber(); }
 
  private:
@@ -72,29 +73,31 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] RecordAccumulator::AppendResult appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
   /// Appends or queues a record, or calls its callback with an error. Otherwise returns WouldBlock, or why the call is
   /// invalid.
-  [[nodiscard]] Error sendSlowPath(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
+  [[nodiscard]] Status sendSlowPath(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
   /// Returns why a send is invalid.
-  [[nodiscard]] Error checkSend(const detail::BytesRecord& record) const;
+  [[nodiscard]] Status checkSend(const detail::BytesRecord& record) const;
   /// Schedules the sender, and applies backpressure.
   void afterSlowAppend(const RecordAccumulator::AppendResult& appended, bool mayBlock);
   /// Queues a record that append() has refused with `refusal`, if the mode allows that. Otherwise returns why not.
-  [[nodiscard]] Error enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
-                              SendMode mode, const Error& refusal);
+  [[nodiscard]] Status enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
+                               SendMode mode, const Error& refusal);
   [[nodiscard]] bool queuesInCallback(const detail::BytesRecord& record, const Error& refusal);
   /// Fails a record that was neither appended nor queued. If its transaction has ended, returns an error instead of
   /// calling the callback.
-  [[nodiscard]] Error failRecord(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
-                                 Error refusal);
+  [[nodiscard]] Status failRecord(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
+                                  Error refusal);
   /// Returns true if the transaction accepts no more records. Always false without transactional.id.
   [[nodiscard]] bool hasEnded(unsigned transaction) const noexcept {
     return accumulator_.transactionNumber() != transaction;
   }
   [[nodiscard]] std::unique_ptr<TransactionDriver> makeTransactions(Random& random);
-  [[nodiscard]] Error transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
-  [[nodiscard]] Error checkTransactional(TransactionCall call) const;
+  [[nodiscard]] Status transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  [[nodiscard]] Status checkTransactional(TransactionCall call) const;
   /// Returns why `call`, such as "send", is refused: this is a forked child, or the producer has failed or is closed.
-  [[nodiscard]] Error checkUsable(std::string_view call) const;
-  [[nodiscard]] Error failure() const { return failed_.load(std::memory_order_acquire) ? failure_ : Error(); }
+  [[nodiscard]] Status checkUsable(std::string_view call) const;
+  [[nodiscard]] Status checkNotFailed() const {
+    return failed_.load(std::memory_order_acquire) ? fail(failure_) : Status();
+  }
   /// Completes all pending calls after the client has failed. Runs on the I/O thread.
   void onClientFailure(const Error& error);
   /// Fails the remaining records and stops the I/O thread.
@@ -103,14 +106,14 @@ class NetworkProducer final : public detail::ProducerBackend {
   void abortRecords();
 
   // The calls that never block take the same steps as the others, but wait in LoopWaits and continue on the I/O thread.
-  [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
+  [[nodiscard]] Status sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
   /// Sends all records now, and waits for their callbacks.
   void afterRecords(TimePoint deadline, std::function<void(bool isMet)> then);
-  [[nodiscard]] Error transactAsync(TransactionCall call, DoneCallback callback,
-                                    const std::shared_ptr<const GroupOffsets>& offsets = {});
+  [[nodiscard]] Status transactAsync(TransactionCall call, DoneCallback callback,
+                                     const std::shared_ptr<const GroupOffsets>& offsets = {});
   void startTransactionCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,
                             const DoneCallback& done);
-  [[nodiscard]] Error beginClose(Millis timeout);
+  void beginClose(Millis timeout);
   [[nodiscard]] Duration lastRequestTimeout() const;
   void closeAfterRecords(TimePoint deadline);
 

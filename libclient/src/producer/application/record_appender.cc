@@ -12,13 +12,14 @@
 
 #include "producer/application/record_appender.h"
 
-#include <fmt/format.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/detail/thread_spare.h>
 
 #include <algorithm>
 #include <new>
 #include <vector>
+
+#include "base/format.h"
 
 namespace klamm::producer {
 namespace {
@@ -77,7 +78,7 @@ Status RecordAppender::checkSize(const detail::BytesRecord& record) const {
   const std::size_t size = record::BatchHeader::kSize + record::maxRecordSize(record.key, record.value, record.headers);
   if (size <= settings_.maxRequestSize) return {};
   return fail(ErrorCode::MessageTooLarge,
-              fmt::format("The record needs {} bytes; max.request.size allows {}.", size, settings_.maxRequestSize));
+              formatted("The record needs {} bytes; max.request.size allows {}.", size, settings_.maxRequestSize));
 }
 
 Result<std::int32_t> RecordAppender::choosePartition(const Topic& topic, const detail::BytesRecord& record) const {
@@ -97,7 +98,7 @@ Result<std::int32_t> RecordAppender::choosePartition(const Topic& topic, const d
   // The partitioner is the application's code. A negative result would otherwise select the sticky partition.
   if (chosen >= 0 && chosen < count) return chosen;
   return fail(ErrorCode::IllegalArgument,
-              fmt::format("the partitioner returned {}, but the partition count is {}", chosen, count));
+              formatted("the partitioner returned {}, but the partition count is {}", chosen, count));
 }
 
 [[gnu::noinline]] void RecordAppender::afterAppend(const RecordAccumulator::AppendResult& appended) noexcept {

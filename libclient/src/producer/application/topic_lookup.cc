@@ -9,11 +9,10 @@
 
 #include "producer/application/topic_lookup.h"
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <utility>
 
+#include "base/format.h"
 #include "client/errors/cause.h"
 
 namespace klamm::producer {
@@ -24,9 +23,9 @@ constexpr std::int64_t kTouchMillis = 1000;
 
 /// Metadata arrives on the I/O thread, so a callback cannot wait for it.
 Error cannotWaitFor(std::string_view topic) {
-  return {ErrorCode::RequestTimedOut,
-          fmt::format("cannot wait for the metadata of topic '{}' in a callback; look up its partitions beforehand",
-                      topic)};
+  return {
+      ErrorCode::RequestTimedOut,
+      formatted("cannot wait for the metadata of topic '{}' in a callback; look up its partitions beforehand", topic)};
 }
 
 }  // namespace
@@ -93,7 +92,7 @@ Result<Topic*> TopicLookup::awaitTopic(std::string_view name, std::int32_t parti
   for (;;) {
     if (Result<Topic*> topic = findTopic(name, partition, *snapshot, since); !topic || *topic != nullptr) return topic;
     if (deadline == RecordAccumulator::kNeverWait)
-      return fail(ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name));
+      return fail(ErrorCode::WouldBlock, formatted("the metadata of topic '{}' has not arrived yet", name));
     if (client_.loop().runsHere()) return fail(cannotWaitFor(name));
 
     Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
@@ -117,18 +116,18 @@ std::string TopicLookup::describeMissingTopic(std::string_view name, std::int32_
 
   // Prefer what a broker has said about the topic.
   if (known != nullptr && known->error == ErrorCode::UnknownTopicOrPartition)
-    return fmt::format("topic '{}' does not exist (waited {} ms for it)", name, waited);
+    return formatted("topic '{}' does not exist (waited {} ms for it)", name, waited);
   if (known != nullptr && known->error != ErrorCode::None)
-    return fmt::format("cannot look up topic '{}': {} (waited {} ms)", name, errorSentence(known->error), waited);
+    return formatted("cannot look up topic '{}': {} (waited {} ms)", name, errorSentence(known->error), waited);
   if (table != nullptr) {
-    return fmt::format("topic '{}' has no partition {}: its partition count is {} (waited {} ms)", name, partition,
-                       table->queues.size(), waited);
+    return formatted("topic '{}' has no partition {}: its partition count is {} (waited {} ms)", name, partition,
+                     table->queues.size(), waited);
   }
 
   // No broker has described the topic, so the cause is probably the connection.
   const Error failure = client_.network().status(client::kAnyNode, client::Channel::General).lastFailure;
   const std::string cause = failure ? client::causeOf(failure) : wait.context();
-  return fmt::format("cannot look up topic '{}'{}{} (waited {} ms)", name, cause.empty() ? "" : ": ", cause, waited);
+  return formatted("cannot look up topic '{}'{}{} (waited {} ms)", name, cause.empty() ? "" : ": ", cause, waited);
 }
 
 void TopicLookup::touch(Topic& topic) {
@@ -142,22 +141,18 @@ void TopicLookup::touch(Topic& topic) {
   client_.metadata().touch(topic.name);
 }
 
-Error TopicLookup::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
+Result<std::vector<PartitionInfo>> TopicLookup::partitionsFor(std::string_view topic) {
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
-  const Result<Topic*> usable = awaitTopic(topic, -1, deadline);
-  if (!usable) return usable.error();
+  KLAMM_TRY(awaitTopic(topic, -1, deadline));
 
   // A newer snapshot may have dropped the topic meanwhile.
   client::Snapshot snapshot = client_.metadata().snapshot();
   while (snapshot->topic(topic) == nullptr) {
-    if (client_.loop().runsHere()) return cannotWaitFor(topic);
+    if (client_.loop().runsHere()) return fail(cannotWaitFor(topic));
     client_.metadata().touch(topic);
-    Result<client::Snapshot> next = client::awaitUpdate(client_.metadata(), snapshot->version, deadline);
-    if (!next) return next.error();
-    snapshot = *std::move(next);
+    KLAMM_TRY_ASSIGN(snapshot, client::awaitUpdate(client_.metadata(), snapshot->version, deadline));
   }
-  partitions = snapshot->partitionInfos(topic);
-  return {};
+  return snapshot->partitionInfos(topic);
 }
 
 }  // namespace klamm::producer

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "client/client.h"
 #include "client/logging/stall_log.h"
 #include "producer/sender/sender_driver.h"
@@ -29,7 +30,7 @@ class TopicLookup {
   /// Marks the topic as in use, at most once a second.
   void touch(Topic& topic);
   /// Blocks for up to max.block.ms.
-  [[nodiscard]] Error partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions);
+  [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic);
 
  private:
   [[nodiscard]] Result<Topic*> awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline);

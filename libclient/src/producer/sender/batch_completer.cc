@@ -11,14 +11,13 @@
 
 #include "producer/sender/batch_completer.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "producer/sender/produce_request.h"
 #include "protocol/releases.h"
@@ -202,7 +201,7 @@ void BatchCompleter::requeue(std::unique_ptr<Batch>&& batch) {
 Error BatchCompleter::describe(const Batch& batch, const Error& error) const {
   const std::string& topic = batch.queue.topic.name;
   return client::withTopic(
-      client::errorAbout(withAdviceForOldBrokers(error, settings_), fmt::format("{}-{}", topic, batch.queue.partition)),
+      client::errorAbout(withAdviceForOldBrokers(error, settings_), formatted("{}-{}", topic, batch.queue.partition)),
       topic);
 }
 

@@ -22,13 +22,12 @@
 
 #include "producer/sender/sender.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <compare>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/simulation.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
@@ -872,9 +871,9 @@ void Sender::expire(TimePoint now, SenderActions& actions) {
 
 Error Sender::expiredError(const Batch& batch) const {
   std::string context =
-      fmt::format("{} record(s) for {}-{} expired: delivery.timeout.ms ({}) has passed since the batch was opened",
-                  batch.recordCount(), batch.queue.topic.name, batch.queue.partition,
-                  std::chrono::duration_cast<Millis>(settings_.deliveryTimeout).count());
+      formatted("{} record(s) for {}-{} expired: delivery.timeout.ms ({}) has passed since the batch was opened",
+                batch.recordCount(), batch.queue.topic.name, batch.queue.partition,
+                std::chrono::duration_cast<Millis>(settings_.deliveryTimeout).count());
 
   // Name the likeliest cause: an unreachable leader, the batch's last attempt, a missing producer id, or the
   // transaction coordinator, in this order. An entry of `nodes_` is null if its allocation has failed.

@@ -16,13 +16,12 @@
 
 #include "producer/transaction/transaction_core.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "protocol/field_versions.h"
@@ -51,7 +50,7 @@ constexpr CallInfo kCalls[] = {{"initialize transactions", State::Initializing},
 State targetOf(TransactionCall call) noexcept { return kCalls[static_cast<std::size_t>(call)].target; }
 
 Error notAllowed(std::string_view call, std::string_view reason) {
-  return {ErrorCode::IllegalState, fmt::format("cannot {}: {}", call, reason)};
+  return {ErrorCode::IllegalState, formatted("cannot {}: {}", call, reason)};
 }
 
 std::string_view explain(State state) noexcept {
@@ -101,19 +100,20 @@ bool isUnauthorized(const Error& error) noexcept {
 
 std::string_view nameOf(TransactionCall call) noexcept { return kCalls[static_cast<std::size_t>(call)].name; }
 
-Error TransactionCore::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+Status TransactionCore::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
   // The application repeats a call that timed out. Resume it, since its request may have taken effect. Other offsets or
   // another group make it a new call, which must not take the result of the old one for its own.
   if (call_ == call) {
     if (offsets == nullptr ||
         (offsets->offsets == offsets_->offsets && offsets->group.groupId == offsets_->group.groupId))
       return {};
-    if (!result_) return notAllowed(nameOf(call), "an earlier call with other offsets timed out; repeat it or abort");
+    if (!result_)
+      return klamm::fail(notAllowed(nameOf(call), "an earlier call with other offsets timed out; repeat it or abort"));
   }
 
   // A finished SendOffsets need not be repeated before the next call. If it has failed, the state still says so.
   if (call_ == TransactionCall::SendOffsets && result_) static_cast<void>(takeResult());
-  if (Error error = checkCall(call)) return error;
+  KLAMM_TRY(checkCall(call));
 
   kTransactionStates.move(state_, targetOf(call));
   call_ = call;
@@ -124,22 +124,24 @@ Error TransactionCore::call(TransactionCall call, std::shared_ptr<const GroupOff
   return {};
 }
 
-Error TransactionCore::checkCall(TransactionCall call) const {
-  if (state_ == State::Fatal) return error_;
+Status TransactionCore::checkCall(TransactionCall call) const {
+  if (state_ == State::Fatal) return klamm::fail(error_);
 
   // After a timeout the application does not know the outcome, and a commit may have succeeded. So it must repeat that
   // call, as in Java. It may abort instead of repeating SendOffsets, which never succeeds for a deleted topic.
   const bool aborts = call == TransactionCall::Abort;
   if (call_ && !(aborts && call_ == TransactionCall::SendOffsets))
-    return notAllowed(nameOf(call), fmt::format("the call to {} timed out; repeat it first", nameOf(*call_)));
-  if (state_ == State::Abortable && !aborts) return error_;
+    return klamm::fail(
+        notAllowed(nameOf(call), formatted("the call to {} timed out; repeat it first", nameOf(*call_))));
+  if (state_ == State::Abortable && !aborts) return klamm::fail(error_);
 
   // SendOffsets needs an open transaction, and must not begin one. Every other call must change the state, so a second
   // beginTransaction() is an error.
   const bool stays = state_ == targetOf(call);
   if (call == TransactionCall::SendOffsets && stays) return {};
   if (call != TransactionCall::SendOffsets && !stays && kTransactionStates.allows(state_, targetOf(call))) return {};
-  return notAllowed(nameOf(call), call == TransactionCall::Init ? "they are already initialized" : explain(state_));
+  return klamm::fail(
+      notAllowed(nameOf(call), call == TransactionCall::Init ? "they are already initialized" : explain(state_)));
 }
 
 void TransactionCore::finishCall(Error result) noexcept {
@@ -148,16 +150,16 @@ void TransactionCore::finishCall(Error result) noexcept {
   if (call_ && !result_) result_ = std::move(result);
 }
 
-Error TransactionCore::takeResult() noexcept {
+Status TransactionCore::takeResult() noexcept {
   KLAMM_CHECK(call_ && result_);
   call_.reset();
   offsets_.reset();
-  return *std::exchange(result_, std::nullopt);
+  return toStatus(*std::exchange(result_, std::nullopt));
 }
 
 Error TransactionCore::timeoutError(TransactionCall call) const {
-  std::string text = fmt::format("the call to {} timed out after {} ms (max.block.ms)", nameOf(call),
-                                 std::chrono::duration_cast<Millis>(settings_.maxBlock).count());
+  std::string text = formatted("the call to {} timed out after {} ms (max.block.ms)", nameOf(call),
+                               std::chrono::duration_cast<Millis>(settings_.maxBlock).count());
   // If no attempt has failed, say what the call is waiting for.
   if (!attempt_.lastFailure)
     text += attempt_.request ? ": the coordinator has not responded" : ": some records are not acknowledged yet";
@@ -446,7 +448,7 @@ void TransactionCore::onSuccess(const TransactionRequest& request, const Transac
 }
 
 void TransactionCore::onFailure(Kind kind, const Error& error) {
-  const std::string subject = fmt::format("transactional.id '{}'", settings_.transactionalId.value_or(""));
+  const std::string subject = formatted("transactional.id '{}'", settings_.transactionalId.value_or(""));
 
   // The transaction may only have timed out. If the producer is really fenced, the abort reports it.
   if (v2_ && kind == Kind::CommitOffsets && error.code() == ErrorCode::InvalidProducerEpoch) {

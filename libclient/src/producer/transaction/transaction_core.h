@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/random.h"
+#include "base/result.h"
 #include "base/state_table.h"
 #include "producer/accumulator/batch.h"
 #include "producer/settings.h"
@@ -113,10 +114,10 @@ class TransactionCore {
   [[nodiscard]] TransactionState state() const noexcept { return state_; }
 
   /// Starts a call, or resumes it if its result was never taken. Returns an error if the call is refused.
-  [[nodiscard]] Error call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  [[nodiscard]] Status call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
   [[nodiscard]] bool hasResult() const noexcept { return result_.has_value(); }
   /// Ends the current call. Requires hasResult().
-  [[nodiscard]] Error takeResult() noexcept;
+  [[nodiscard]] Status takeResult() noexcept;
   /// Returns the error for a call that ran out of time.
   [[nodiscard]] Error timeoutError(TransactionCall call) const;
   /// Returns why the state is Abortable or Fatal.
@@ -174,7 +175,7 @@ class TransactionCore {
     std::set<std::string> groups = {};
   };
 
-  [[nodiscard]] Error checkCall(TransactionCall call) const;
+  [[nodiscard]] Status checkCall(TransactionCall call) const;
   [[nodiscard]] std::optional<Kind> nextRequest(bool flushed) const;
   /// Returns a retriable error for a refusal that the current request waits out, and any other error as it is.
   [[nodiscard]] Error retriableIfTransient(const Error& error);

@@ -10,13 +10,12 @@
 
 #include "producer/transaction/transaction_driver.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <new>
 #include <utility>
 
 #include "base/check.h"
+#include "base/format.h"
 #include "client/errors/reaction.h"
 #include "producer/transaction/transaction_requests.h"
 
@@ -60,8 +59,8 @@ void TransactionDriver::publish() noexcept {
   if (core_.hasResult() || !core_.inTransaction()) changed_.notifyAll();
 }
 
-Error TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
-  if (std::optional<Error> result = beginCall(call, std::move(offsets))) return *std::move(result);
+Status TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+  if (std::optional<Status> result = beginCall(call, std::move(offsets))) return *std::move(result);
 
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   driveSender_();
@@ -73,15 +72,15 @@ Error TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupO
   return endCall(call);
 }
 
-std::optional<Error> TransactionDriver::beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+std::optional<Status> TransactionDriver::beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
   // Without offsets there is nothing to send. As in Java, that succeeds in any state.
-  if (offsets != nullptr && offsets->offsets.empty()) return Error();
+  if (offsets != nullptr && offsets->offsets.empty()) return Status();
 
   const MutexLock lock(mutex_);
   // The core would take a second thread's call for a repetition, and only one of the two would get the result.
   if (inCall_)
-    return Error(ErrorCode::IllegalState, fmt::format("cannot {}: another transaction call is running", nameOf(call)));
-  if (Error error = core_.call(call, std::move(offsets))) return error;
+    return fail(ErrorCode::IllegalState, formatted("cannot {}: another transaction call is running", nameOf(call)));
+  KLAMM_TRY(core_.call(call, std::move(offsets)));
   publish();
   if (core_.hasResult()) return core_.takeResult();
 
@@ -96,12 +95,12 @@ bool TransactionDriver::hasResult() const {
   return core_.hasResult();
 }
 
-Error TransactionDriver::endCall(TransactionCall call) {
+Status TransactionDriver::endCall(TransactionCall call) {
   const MutexLock lock(mutex_);
   KLAMM_CHECK(inCall_);
   inCall_ = false;
   noLinger_.reset();
-  return core_.hasResult() ? core_.takeResult() : core_.timeoutError(call);
+  return core_.hasResult() ? core_.takeResult() : fail(core_.timeoutError(call));
 }
 
 void TransactionDriver::beginClose() {

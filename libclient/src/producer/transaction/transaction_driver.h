@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/mutex.h"
+#include "base/result.h"
 #include "client/logging/stall_log.h"
 #include "client/metadata/coordinator_finder.h"
 #include "producer/accumulator/record_accumulator.h"
@@ -28,16 +29,16 @@ class TransactionDriver {
                     std::function<void()> driveSender, Log log = {});
 
   /// Makes a call and blocks for up to max.block.ms.
-  [[nodiscard]] Error call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  [[nodiscard]] Status call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
   /// Lets a commit finish or aborts the transaction, until `deadline`. After that, all calls fail with Closed.
   void close(TimePoint deadline);
 
   // The parts of call() and close(), for callers that must not block. They drive the sender after the first part.
   /// Returns the result if it is known at once. Otherwise endCall() must follow.
-  [[nodiscard]] std::optional<Error> beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets);
+  [[nodiscard]] std::optional<Status> beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets);
   [[nodiscard]] bool hasResult() const;
   /// Returns the result, or a timeout if there is none yet.
-  [[nodiscard]] Error endCall(TransactionCall call);
+  [[nodiscard]] Status endCall(TransactionCall call);
   void beginClose();
   [[nodiscard]] bool inTransaction() const;
   [[nodiscard]] bool isCommitting() const KLAMM_EXCLUDES(mutex_);

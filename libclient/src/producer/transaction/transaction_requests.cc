@@ -9,10 +9,9 @@
 
 #include "producer/transaction/transaction_requests.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "base/format.h"
 #include "client/errors/cause.h"
 #include "client/network/node_versions.h"
 #include "protocol/22_init_producer_id.h"
@@ -33,7 +32,7 @@ constexpr std::int16_t kSelectsV2 = 5;
 
 /// The request may have taken effect, so an unusable response is treated like a lost one.
 Error unusable(std::string_view problem) {
-  return {ErrorCode::NetworkException, fmt::format("the coordinator's response is invalid: {}", problem)};
+  return {ErrorCode::NetworkException, formatted("the coordinator's response is invalid: {}", problem)};
 }
 
 /// Reduces the results of several partitions to the most serious one.
@@ -43,7 +42,7 @@ class PartitionResults {
     ++count_;
     // A permanent error wins over a retriable one, because a retry of the whole request could not succeed.
     if (severity(code) > severity(worst_.code()))
-      worst_ = client::withTopic(client::errorAbout(code, fmt::format("{}-{}", topic, partition)), topic);
+      worst_ = client::withTopic(client::errorAbout(code, formatted("{}-{}", topic, partition)), topic);
   }
   [[nodiscard]] Error worst(std::size_t expected) const {
     // A partition that the response leaves out may not have been added or committed.

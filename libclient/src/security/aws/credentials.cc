@@ -1,6 +1,5 @@
 #include "security/aws/credentials.h"
 
-#include <fmt/format.h>
 #include <pwd.h>
 #include <unistd.h>
 
@@ -14,11 +13,13 @@
 
 #include "base/encoding.h"
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/platform/system.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "base/url.h"
 #include "security/oauth/jwt.h"
 
 namespace klamm::security {
@@ -47,7 +48,7 @@ std::optional<std::int64_t> parseExpiry(std::string_view text) {
 
 /// STS's responses have no attributes or entities in the elements that we read.
 std::string elementOf(std::string_view xml, std::string_view name) {
-  const std::size_t tag = xml.find(fmt::format("<{}>", name));
+  const std::size_t tag = xml.find(formatted("<{}>", name));
   if (tag == std::string_view::npos) return {};
   xml.remove_prefix(tag + name.size() + 2);
   return std::string(trimmed(xml.substr(0, xml.find('<'))));
@@ -103,7 +104,7 @@ class CredentialFinder {
   static Result<AwsCredentials> complete(AwsCredentials credentials, std::string_view source,
                                          ErrorCode code = kRefused) {
     if (!credentials.accessKeyId.empty() && !credentials.secretAccessKey.empty()) return credentials;
-    return fail(code, fmt::format("{} has no AWS access key with a secret", source));
+    return fail(code, formatted("{} has no AWS access key with a secret", source));
   }
 
   Result<AwsCredentials> fromFirstSource(const std::string& profileName, const AwsValues& profile) const {
@@ -144,9 +145,9 @@ class CredentialFinder {
 
   static Result<AwsCredentials> keysOf(const AwsValues& profile, const std::string& name) {
     if (needsTool(profile) && !profile.contains("aws_access_key_id")) {
-      return fail(kRefused, fmt::format("the AWS profile {} uses SSO or credential_process, which are not supported; "
-                                        "use 'aws configure export-credentials --format env'",
-                                        name));
+      return fail(kRefused, formatted("the AWS profile {} uses SSO or credential_process, which are not supported; "
+                                      "use 'aws configure export-credentials --format env'",
+                                      name));
     }
     return complete({valueIn(profile, {"aws_access_key_id"}), valueIn(profile, {"aws_secret_access_key"}),
                      valueIn(profile, {"aws_session_token"})},
@@ -155,8 +156,7 @@ class CredentialFinder {
 
   Result<AwsCredentials> fromProfile(const std::string& name, int depth) const {
     constexpr int kMaxDepth = 8;
-    if (depth > kMaxDepth)
-      return fail(kRefused, fmt::format("source_profile of the AWS profile {} forms a loop", name));
+    if (depth > kMaxDepth) return fail(kRefused, formatted("source_profile of the AWS profile {} forms a loop", name));
     KLAMM_TRY_ASSIGN(const AwsValues profile, readProfile(name));
     const Role role{valueIn(profile, {"role_arn"}), valueIn(profile, {"role_session_name"}),
                     valueIn(profile, {"external_id"})};
@@ -179,8 +179,8 @@ class CredentialFinder {
 
   /// The session name is part of the principal, which must not change when a connection logs in again.
   static std::string formOf(std::string_view action, const Role& role) {
-    return fmt::format("Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action, urlEncoded(role.arn),
-                       urlEncoded(orElse(role.sessionName, "aws-msk-iam-auth")));
+    return formatted("Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action, urlEncoded(role.arn),
+                     urlEncoded(orElse(role.sessionName, "aws-msk-iam-auth")));
   }
 
   Result<AwsCredentials> fromWebIdentity(const Role& role, const std::string& file) const {
@@ -199,9 +199,9 @@ class CredentialFinder {
     const std::string region = orElse(option("awsStsRegion"), region_);
     const bool isGlobal = region.empty() || region == "aws-global";
     const std::string url = orElse(valueIn(environment_, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}),
-                                   fmt::format("https://sts.{}amazonaws.com{}/", isGlobal ? "" : region + '.',
-                                               region.starts_with("cn-") ? ".cn" : ""));
-    if (!url.starts_with("https://") && !url.starts_with("http://"))
+                                   formatted("https://sts.{}amazonaws.com{}/", isGlobal ? "" : region + '.',
+                                             region.starts_with("cn-") ? ".cn" : ""));
+    if (!Url::parse(url).isHttp())
       return fail(kRefused, "AWS_ENDPOINT_URL_STS and AWS_ENDPOINT_URL must be https: or http: URLs");
     HttpRequest request{.method = "POST",
                         .url = url,
@@ -224,7 +224,7 @@ class CredentialFinder {
     const bool isTransient = code == "Throttling" || code == "IDPCommunicationError";
     return fail(
         isTransient ? ErrorCode::NetworkException : errorCodeOf(response),
-        fmt::format("AWS STS refused the role {} with status {}: {}", role.arn, response.status, printableText(cause)));
+        formatted("AWS STS refused the role {} with status {}: {}", role.arn, response.status, printableText(cause)));
   }
 
   /// Returns a request to a service on this machine, which responds quickly or not at all.
@@ -235,8 +235,8 @@ class CredentialFinder {
   Result<std::string> fetch(const HttpRequest& request) const {
     KLAMM_TRY_ASSIGN(HttpResponse response, dependencies_.http(request, cancelled_));
     if (response.succeeded()) return std::move(response.body);
-    return fail(errorCodeOf(response), fmt::format("the AWS credentials endpoint {} responded with status {}",
-                                                   printableUrl(request.url), response.status));
+    return fail(errorCodeOf(response), formatted("the AWS credentials endpoint {} responded with status {}",
+                                                 printableUrl(request.url), response.status));
   }
 
   Result<AwsCredentials> fetchCredentials(const HttpRequest& request) const {
@@ -261,7 +261,7 @@ class CredentialFinder {
     if (const std::string file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); !file.empty()) {
       KLAMM_TRY_ASSIGN(token, readText(file, kRefused));
     }
-    if (!token.empty()) request.headers = {fmt::format("Authorization: {}", trimmed(token))};
+    if (!token.empty()) request.headers = {formatted("Authorization: {}", trimmed(token))};
     return fetchCredentials(request);
   }
 
@@ -277,14 +277,14 @@ class CredentialFinder {
     const auto session = dependencies_.http(login, cancelled_);
     // A hop limit of 1 keeps this response from reaching a container, but not those of version 1.
     const bool isSilent = !session && session.error().context().find(kNoResponse) != std::string::npos;
-    if (!session && !isSilent) return fail(kRefused, fmt::format("{}; {}", kNone, session.error().context()));
+    if (!session && !isSilent) return fail(kRefused, formatted("{}; {}", kNone, session.error().context()));
     HttpRequest request = localRequest(base + "/latest/meta-data/iam/security-credentials/");
     if (session && session->succeeded())  // otherwise this tries version 1
-      request.headers = {fmt::format("X-aws-ec2-metadata-token: {}", trimmed(session->body))};
+      request.headers = {formatted("X-aws-ec2-metadata-token: {}", trimmed(session->body))};
     const auto roles = fetch(request);
     if (!roles && isSilent)
       return fail(ErrorCode::NetworkException, session.error().context() + "; in a container, check its hop limit");
-    if (!roles) return fail(roles.error().code(), fmt::format("{}; {}", kNone, roles.error().context()));
+    if (!roles) return fail(roles.error().code(), formatted("{}; {}", kNone, roles.error().context()));
     request.url += printableText(trimmed(roles->substr(0, roles->find('\n'))));
     return fetchCredentials(request);
   }

@@ -1,7 +1,5 @@
 #include "security/aws/msk.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -10,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "security/oauth/bearer.h"
 
@@ -41,7 +40,7 @@ class MskCredential final : public Credential {
       if (!region.empty()) return bearerLogin(mskToken(login_.credentials, region, clock_.wallMillis()), {});
     }
     return fail(ErrorCode::SaslAuthenticationFailed,
-                fmt::format("the host name {} does not show its AWS region; set AWS_REGION", host));
+                formatted("the host name {} does not show its AWS region; set AWS_REGION", host));
   }
   std::optional<std::int64_t> expiresAt() const noexcept override { return login_.credentials.expiresAt; }
 

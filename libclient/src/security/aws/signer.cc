@@ -1,9 +1,9 @@
 #include "security/aws/signer.h"
 
-#include <fmt/format.h>
-
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/time_text.h"
+#include "base/url.h"
 #include "security/crypto.h"
 
 namespace klamm::security {
@@ -19,7 +19,7 @@ class Signer {
     time_ = dateTimeText(now, 3).value_or("").substr(0, 19) + 'Z';
     std::erase_if(time_, [](char c) { return c == '-' || c == ':'; });  // 20260131T120000Z
     const std::string day = time_.substr(0, 8);
-    scope_ = fmt::format("{}/{}/{}/aws4_request", day, region, service);
+    scope_ = formatted("{}/{}/{}/aws4_request", day, region, service);
     credential_ = credentials.accessKeyId + '/' + scope_;
     key_ = "AWS4" + credentials.secretAccessKey;
     for (const std::string_view part : {std::string_view(day), region, service, std::string_view("aws4_request")})
@@ -30,7 +30,7 @@ class Signer {
   [[nodiscard]] const std::string& credential() const noexcept { return credential_; }
   [[nodiscard]] std::string sign(std::string_view canonicalRequest) const {
     return hexOf(hmac(Hash::Sha256, key_,
-                      fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time_, scope_, hexDigest(canonicalRequest))));
+                      formatted("AWS4-HMAC-SHA256\n{}\n{}\n{}", time_, scope_, hexDigest(canonicalRequest))));
   }
 
  private:
@@ -44,8 +44,8 @@ class Signer {
 
 std::string mskToken(const AwsCredentials& credentials, std::string_view region, std::int64_t now) {
   const Signer signer(credentials, "kafka-cluster", region, now);
-  const std::string host = fmt::format("kafka.{}.amazonaws.com", region);
-  const std::string query = fmt::format(
+  const std::string host = formatted("kafka.{}.amazonaws.com", region);
+  const std::string query = formatted(
       "Action=kafka-cluster%3AConnect&X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={}&X-Amz-Date={}"
       "&X-Amz-Expires=900",
       urlEncoded(signer.credential()), signer.time());
@@ -53,32 +53,30 @@ std::string mskToken(const AwsCredentials& credentials, std::string_view region,
       credentials.sessionToken.empty() ? "" : "&X-Amz-Security-Token=" + urlEncoded(credentials.sessionToken);
   // The signature covers the sorted parameters. The URL has them in the order of AWS's signer.
   const std::string signature = signer.sign(
-      fmt::format("GET\n/\n{}{}&X-Amz-SignedHeaders=host\nhost:{}\n\nhost\n{}", query, session, host, hexDigest("")));
-  return toBase64Url(fmt::format("https://{}/?{}&X-Amz-SignedHeaders=host{}&X-Amz-Signature={}&User-Agent=klamm", host,
-                                 query, session, signature));
+      formatted("GET\n/\n{}{}&X-Amz-SignedHeaders=host\nhost:{}\n\nhost\n{}", query, session, host, hexDigest("")));
+  return toBase64Url(formatted("https://{}/?{}&X-Amz-SignedHeaders=host{}&X-Amz-Signature={}&User-Agent=klamm", host,
+                               query, session, signature));
 }
 
 void signStsRequest(HttpRequest& request, const AwsCredentials& credentials, std::string_view region,
                     std::int64_t now) {
   const Signer signer(credentials, "sts", region, now);
-  const std::string_view url = request.url;
-  const std::string_view address = url.substr(url.find("//") + 2);
-  const std::string_view host = address.substr(0, address.find('/'));
-  const std::string_view path = host == address ? "/" : address.substr(host.size());
+  const Url url = Url::parse(request.url);
+  const std::string path = url.path.empty() ? "/" : url.path;
   std::string names;
   std::string lines;
   const auto add = [&](std::string_view name, std::string_view value) {
     names.append(names.empty() ? "" : ";").append(name);
-    lines += fmt::format("{}:{}\n", name, value);
-    request.headers.push_back(fmt::format("{}: {}", name, value));
+    lines += formatted("{}:{}\n", name, value);
+    request.headers.push_back(formatted("{}: {}", name, value));
   };
-  add("host", host);
+  add("host", url.address());
   add("x-amz-date", signer.time());
   if (!credentials.sessionToken.empty()) add("x-amz-security-token", credentials.sessionToken);
   const std::string signature =
-      signer.sign(fmt::format("{}\n{}\n\n{}\n{}\n{}", request.method, path, lines, names, hexDigest(request.body)));
-  request.headers.push_back(fmt::format("Authorization: AWS4-HMAC-SHA256 Credential={}, SignedHeaders={}, Signature={}",
-                                        signer.credential(), names, signature));
+      signer.sign(formatted("{}\n{}\n\n{}\n{}\n{}", request.method, path, lines, names, hexDigest(request.body)));
+  request.headers.push_back(formatted("Authorization: AWS4-HMAC-SHA256 Credential={}, SignedHeaders={}, Signature={}",
+                                      signer.credential(), names, signature));
 }
 
 }  // namespace klamm::security

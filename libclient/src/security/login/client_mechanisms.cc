@@ -1,9 +1,8 @@
 #include "security/login/client_mechanisms.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/time_limit.h"
 #include "security/kerberos.h"
@@ -39,7 +38,7 @@ Status configurePassword(const SaslInputs& inputs, const JaasConfig& jaas, SaslS
   for (const char* key : {"sasl.login.callback.handler.class", "sasl.client.callback.handler.class"}) {
     if (const std::string name = inputs.lookUp(key).value_or(""); !trimmed(name).empty()) {
       return fail(ErrorCode::InvalidClientConfig,
-                  fmt::format("{}={} names a Java class; put the password in sasl.jaas.config", key, name));
+                  formatted("{}={} names a Java class; put the password in sasl.jaas.config", key, name));
     }
   }
   const auto hash = scramHashOf(inputs.mechanism);
@@ -47,9 +46,9 @@ Status configurePassword(const SaslInputs& inputs, const JaasConfig& jaas, SaslS
   const std::string password = jaas.option("password").value_or("");
   if (user.empty() || password.empty()) {
     return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("{} needs a user name and a password: set sasl.jaas.config=org.apache.kafka.common."
-                            "security.{}LoginModule required username=\"NAME\" password=\"SECRET\";",
-                            inputs.mechanism, hash ? "scram.Scram" : "plain.Plain"));
+                formatted("{} needs a user name and a password: set sasl.jaas.config=org.apache.kafka.common."
+                          "security.{}LoginModule required username=\"NAME\" password=\"SECRET\";",
+                          inputs.mechanism, hash ? "scram.Scram" : "plain.Plain"));
   }
   if (lowerCase(jaas.option("tokenauth").value_or("")) == "true")
     return fail(ErrorCode::InvalidClientConfig, "sasl.jaas.config: delegation tokens are not supported");
@@ -82,7 +81,7 @@ Result<std::shared_ptr<const SaslSettings>> saslSettings(const SaslInputs& input
     return std::make_shared<const SaslSettings>(std::move(settings));
   }
   return fail(ErrorCode::InvalidClientConfig,
-              fmt::format("the SASL mechanism {} is not supported; use one of {}", inputs.mechanism, names));
+              formatted("the SASL mechanism {} is not supported; use one of {}", inputs.mechanism, names));
 }
 
 }  // namespace klamm::security

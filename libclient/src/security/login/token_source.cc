@@ -1,7 +1,5 @@
 #include "security/login/token_source.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <exception>
@@ -11,6 +9,7 @@
 #include <utility>
 
 #include "base/float_text.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "security/aws/msk.h"
 #include "security/oauth/bearer.h"
@@ -45,7 +44,7 @@ class CallbackTokens final : public CredentialSource {
     try {
       token = callback_();
     } catch (const std::exception& exception) {
-      return fail(ErrorCode::NetworkException, fmt::format("the token callback failed: {}", exception.what()));
+      return fail(ErrorCode::NetworkException, formatted("the token callback failed: {}", exception.what()));
     } catch (...) {
       return fail(ErrorCode::NetworkException, "the token callback threw an exception");
     }
@@ -72,8 +71,8 @@ class UnsecuredTokens final : public CredentialSource {
     const std::int64_t now = systemClock().wallMillis();
     const std::int64_t expiresAt = now + lifetimeSeconds_ * 1000;
     Json claims = claims_;
-    setMember(claims, "iat", numberValue(fmt::format("{:.3f}", static_cast<double>(now) / 1000)));
-    setMember(claims, "exp", numberValue(fmt::format("{:.3f}", static_cast<double>(expiresAt) / 1000)));
+    setMember(claims, "iat", numberValue(formatted("{:.3f}", static_cast<double>(now) / 1000)));
+    setMember(claims, "exp", numberValue(formatted("{:.3f}", static_cast<double>(expiresAt) / 1000)));
     return bearerCredential(signedPartOf(parseObject(R"({"alg":"none"})"), claims) + '.', expiresAt, extensions_);
   }
 
@@ -96,7 +95,7 @@ Json listClaim(std::string_view text) {
 
 Result<std::shared_ptr<const CredentialSource>> unsecuredTokens(const JaasConfig& jaas) {
   const auto refuse = [](std::string_view reason) {
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("sasl.jaas.config: {}", reason));
+    return fail(ErrorCode::InvalidClientConfig, formatted("sasl.jaas.config: {}", reason));
   };
   Json claims{.type = Json::Type::Object};
   for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginStringClaim_"))
@@ -105,7 +104,7 @@ Result<std::shared_ptr<const CredentialSource>> unsecuredTokens(const JaasConfig
     setMember(claims, name, listClaim(value));
   for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginNumberClaim_")) {
     const auto number = parseDecimal<double>(value);
-    if (!number) return refuse(fmt::format("unsecuredLoginNumberClaim_{} must be a number", name));
+    if (!number) return refuse(formatted("unsecuredLoginNumberClaim_{} must be a number", name));
     setMember(claims, name, numberValue(floatText(*number)));
   }
   if (claims.find("iat") != nullptr || claims.find("exp") != nullptr)
@@ -114,9 +113,9 @@ Result<std::shared_ptr<const CredentialSource>> unsecuredTokens(const JaasConfig
   const std::string subject = settingOf(option, "unsecuredLoginPrincipalClaimName", "sub");
   if (trimmed(textOf(claims, subject)).empty()) {
     return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("OAUTHBEARER needs tokens: set sasl.oauthbearer.token.endpoint.url or a token callback; "
-                            "for tests, put unsecuredLoginStringClaim_{}=\"NAME\" in sasl.jaas.config",
-                            subject));
+                formatted("OAUTHBEARER needs tokens: set sasl.oauthbearer.token.endpoint.url or a token callback; "
+                          "for tests, put unsecuredLoginStringClaim_{}=\"NAME\" in sasl.jaas.config",
+                          subject));
   }
   const auto lifetime = parseDecimal<std::int32_t>(settingOf(option, "unsecuredLoginLifetimeSeconds", "3600"));
   if (!lifetime) return refuse("unsecuredLoginLifetimeSeconds must be an integer");

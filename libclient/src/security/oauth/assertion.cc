@@ -1,6 +1,5 @@
 #include "security/oauth/assertion.h"
 
-#include <fmt/format.h>
 #include <openssl/ec.h>
 #include <openssl/pem.h>
 
@@ -11,6 +10,7 @@
 
 #include "base/encoding.h"
 #include "base/fork_guard.h"
+#include "base/format.h"
 #include "base/read_text.h"
 #include "base/text.h"
 #include "net/tls/openssl.h"
@@ -36,16 +36,16 @@ Result<net::KeyOwner> signingKey(const AssertionSettings& settings, ErrorCode co
   net::KeyOwner key(PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, passphrase.data()));
   ERR_clear_error();
   if (!key && pem.find("ENCRYPTED") != std::string::npos) {
-    return fail(code, fmt::format("cannot decrypt {}; check sasl.oauthbearer.assertion.private.key.passphrase",
-                                  settings.keyFile));
+    return fail(code, formatted("cannot decrypt {}; check sasl.oauthbearer.assertion.private.key.passphrase",
+                                settings.keyFile));
   }
-  if (!key) return fail(code, fmt::format("{} has no private key in PEM format", settings.keyFile));
+  if (!key) return fail(code, formatted("{} has no private key in PEM format", settings.keyFile));
   const bool fits = settings.algorithm == "ES256"
                         ? EVP_PKEY_is_a(key.get(), "EC") == 1 && EVP_PKEY_get_bits(key.get()) == 256
                         : EVP_PKEY_is_a(key.get(), "RSA") == 1;
   if (fits) return key;
-  return fail(code, fmt::format("the key in {} does not fit sasl.oauthbearer.assertion.algorithm={}", settings.keyFile,
-                                settings.algorithm));
+  return fail(code, formatted("the key in {} does not fit sasl.oauthbearer.assertion.algorithm={}", settings.keyFile,
+                              settings.algorithm));
 }
 
 /// Converts an ECDSA signature from OpenSSL's DER to the two numbers of 32 bytes that ES256 requires.
@@ -83,7 +83,7 @@ Status applyTemplate(const std::string& path, Json& header, Json& claims, ErrorC
     return part.type == Json::Type::Null || part.type == Json::Type::Object;
   };
   if (parts.type == Json::Type::Null || !isValid(moreHeader) || !isValid(moreClaims))
-    return fail(code, fmt::format(R"({} must be JSON of the form {{"header": {{...}}, "payload": {{...}}}})", path));
+    return fail(code, formatted(R"({} must be JSON of the form {{"header": {{...}}, "payload": {{...}}}})", path));
   for (const Json& member : moreHeader.items) setMember(header, member.key, member);
   for (const Json& member : moreClaims.items) setMember(claims, member.key, member);
   return {};
@@ -128,7 +128,7 @@ Result<std::string> makeAssertion(const AssertionSettings& settings, std::int64_
   if (settings.hasId) setMember(claims, "jti", stringValue(toBase64Url(randomBytes(16))));
   const std::string signedPart = signedPartOf(header, claims);
   const auto signature = signatureOf(signedPart, key.get());
-  if (!signature) return fail(code, fmt::format("cannot sign with the key in {}", settings.keyFile));
+  if (!signature) return fail(code, formatted("cannot sign with the key in {}", settings.keyFile));
   return signedPart + '.' + toBase64Url(*signature);
 }
 

@@ -1,13 +1,13 @@
 #include "security/oauth/bearer.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/text.h"
+#include "json/json_text.h"
 
 namespace klamm::security {
 namespace {
@@ -92,9 +92,9 @@ class BearerServer final : public SaslServer {
     if (!identity) return refuse(identity.error());
     if (!parsed->authorizationId.empty() && parsed->authorizationId != identity->name) {
       return fail(ErrorCode::SaslAuthenticationFailed,
-                  fmt::format("Authentication failed: Client requested an authorization id ({}) that is different "
-                              "from the token's principal name ({})",
-                              printableText(parsed->authorizationId), printableText(identity->name)));
+                  formatted("Authentication failed: Client requested an authorization id ({}) that is different "
+                            "from the token's principal name ({})",
+                            printableText(parsed->authorizationId), printableText(identity->name)));
     }
     return Step{{}, *std::move(identity)};
   }
@@ -104,7 +104,7 @@ class BearerServer final : public SaslServer {
     log_.info("refused an OAUTHBEARER login: the token {}", refusal.reason);
     error_ = refusal.missingScope.empty()
                  ? R"({"status":"invalid_token"})"
-                 : fmt::format(R"({{"status":"insufficient_scope", "scope":"{}"}})", refusal.missingScope);
+                 : JsonText::object({{"status", "insufficient_scope"}, {"scope", refusal.missingScope}}).text();
     return {error_};
   }
 
@@ -129,15 +129,15 @@ class BearerMechanism final : public ServerMechanism {
 Status checkExtensions(const Extensions& extensions, ErrorCode code) {
   for (const auto& [name, value] : extensions) {
     if (!isName(name) || name == "auth")
-      return fail(code, fmt::format("'{}' cannot name a SASL extension: use only letters, and not 'auth'", name));
-    if (!isValue(value)) return fail(code, fmt::format("the SASL extension {} needs a value in ASCII", name));
+      return fail(code, formatted("'{}' cannot name a SASL extension: use only letters, and not 'auth'", name));
+    if (!isValue(value)) return fail(code, formatted("the SASL extension {} needs a value in ASCII", name));
   }
   return {};
 }
 
 std::unique_ptr<SaslClient> bearerLogin(std::string_view token, const Extensions& extensions) {
-  std::string message = fmt::format("n,,{0}auth=Bearer {1}{0}", kSeparator, token);
-  for (const auto& [name, value] : extensions) message += fmt::format("{}={}{}", name, value, kSeparator);
+  std::string message = formatted("n,,{0}auth=Bearer {1}{0}", kSeparator, token);
+  for (const auto& [name, value] : extensions) message += formatted("{}={}{}", name, value, kSeparator);
   return std::make_unique<BearerClient>(message + kSeparator);
 }
 

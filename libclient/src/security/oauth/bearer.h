@@ -36,7 +36,7 @@ class TokenValidator {
     std::string missingScope = {};  ///< set if the token is valid but lacks this scope
   };
   virtual ~TokenValidator() = default;
-  [[nodiscard]] virtual tl::expected<Identity, Refusal> validate(std::string_view token) = 0;
+  [[nodiscard]] virtual std::expected<Identity, Refusal> validate(std::string_view token) = 0;
 };
 
 [[nodiscard]] std::unique_ptr<ServerMechanism> bearerServer(std::unique_ptr<TokenValidator> validator, Log log);

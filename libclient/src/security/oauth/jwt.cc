@@ -1,7 +1,5 @@
 #include "security/oauth/jwt.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/never_destroyed.h"
 #include "base/text.h"
 #include "json/json.h"
@@ -120,7 +119,7 @@ Result<SignedJwt> SignedJwt::parse(std::string_view token) {
   const auto signature = fromBase64Url(token.substr(second + 1));
   if (!signature) return refuse("has a signature that is not base64url");
   if (token[second - 1] == '=') return refuse("has padding after its claims");
-  if (const char* name = mistypedMemberOf(jwt)) return refuse(fmt::format("has an invalid {}", name));
+  if (const char* name = mistypedMemberOf(jwt)) return refuse(formatted("has an invalid {}", name));
   if (isOrContains(memberOf(jwt.header, "kid"), "")) return refuse("has an invalid kid");
   if (jwt.header.find("crit") != nullptr) return refuse("requires an extension of JWS");
   if (const std::string type = lowerCase(textOf(jwt.header, "cty")); type == "jwt" || type == "application/jwt")
@@ -139,7 +138,7 @@ Result<Identity> Jwt::identity(std::string_view subjectClaim) const {
   Identity identity{std::string(trimmed(textOf(claims, subjectClaim))), time("exp")};
   if (identity.expiresAt.value_or(-1) < 0) return fail(ErrorCode::SaslAuthenticationFailed, "has no exp claim");
   if (identity.name.empty())
-    return fail(ErrorCode::SaslAuthenticationFailed, fmt::format("has no {} claim", subjectClaim));
+    return fail(ErrorCode::SaslAuthenticationFailed, formatted("has no {} claim", subjectClaim));
   return identity;
 }
 
@@ -150,7 +149,7 @@ Status Jwt::checkScopes(std::string_view scopeClaim) const {
   for (const Json& scope : elementsOf(scopes)) {
     if (scope.type != Json::Type::String || !seen.insert(trimmed(scope.text)).second) {
       return fail(ErrorCode::SaslAuthenticationFailed,
-                  fmt::format("has an empty or repeated value in its {} claim", scopeClaim));
+                  formatted("has an empty or repeated value in its {} claim", scopeClaim));
     }
   }
   return {};

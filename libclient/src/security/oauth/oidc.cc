@@ -1,7 +1,5 @@
 #include "security/oauth/oidc.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -10,9 +8,11 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/peer_text.h"
 #include "base/read_text.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "security/oauth/assertion.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/settings.h"
@@ -61,7 +61,7 @@ class OidcTokens final : public CredentialSource {
     const auto expiresAt = expiryOf(token);
     if (expiresAt) return bearerCredential(token, *expiresAt, settings_.extensions);
     return fail(expiresAt.error().code(),
-                fmt::format("the token from {} {}", printableUrl(settings_.url), expiresAt.error().context()));
+                formatted("the token from {} {}", printableUrl(settings_.url), expiresAt.error().context()));
   }
 
  private:
@@ -106,7 +106,7 @@ Result<Grant> grantOf(const SaslInputs& inputs, const JaasConfig& jaas, HttpRequ
     return settingOf(inputs.lookUp, key, trimmed(jaas.option(option).value_or("")));
   };
   const auto field = [](std::string_view name, const std::string& value) {
-    return value.empty() ? std::string() : fmt::format("&{}={}", name, value);
+    return value.empty() ? std::string() : formatted("&{}={}", name, value);
   };
   const std::string id = keyOrOption("sasl.oauthbearer.client.credentials.client.id", "clientId");
   const std::string secret = keyOrOption("sasl.oauthbearer.client.credentials.client.secret", "clientSecret");
@@ -115,12 +115,11 @@ Result<Grant> grantOf(const SaslInputs& inputs, const JaasConfig& jaas, HttpRequ
   if (isJwtBearer || !assertion.file.empty() || !assertion.issuer.empty()) {
     KLAMM_TRY(makeAssertion(assertion, 0, ErrorCode::InvalidClientConfig));
     request.body =
-        isJwtBearer
-            ? fmt::format("grant_type={}{}&assertion=", urlEncoded("urn:ietf:params:oauth:grant-type:jwt-bearer"),
-                          field("scope", urlEncoded(scope)))
-            : fmt::format("grant_type=client_credentials{}{}&client_assertion_type={}&client_assertion=",
-                          field("client_id", urlEncoded(id)), field("scope", urlEncoded(scope)),
-                          urlEncoded("urn:ietf:params:oauth:client-assertion-type:jwt-bearer"));
+        isJwtBearer ? formatted("grant_type={}{}&assertion=", urlEncoded("urn:ietf:params:oauth:grant-type:jwt-bearer"),
+                                field("scope", urlEncoded(scope)))
+                    : formatted("grant_type=client_credentials{}{}&client_assertion_type={}&client_assertion=",
+                                field("client_id", urlEncoded(id)), field("scope", urlEncoded(scope)),
+                                urlEncoded("urn:ietf:params:oauth:client-assertion-type:jwt-bearer"));
     return Grant{std::move(request), {}, std::move(assertion)};
   }
   if (id.empty() || secret.empty()) {
@@ -145,7 +144,7 @@ Result<IssuedToken> requestToken(const HttpRequest& request, std::string_view se
   const std::string endpoint = "the token endpoint " + printableUrl(request.url);
   if (!response.succeeded()) {
     return fail(errorCodeOf(response),
-                fmt::format("{} responded with status {}{}", endpoint, response.status, refusalIn(body, secret)));
+                formatted("{} responded with status {}{}", endpoint, response.status, refusalIn(body, secret)));
   }
   std::optional<std::chrono::seconds> lifetime;
   if (const auto seconds = parseDecimal<std::uint64_t>(memberOf(body, "expires_in").text))  // a number or a string
@@ -174,7 +173,7 @@ Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inp
   const bool isDefault = retriever.empty() || retriever == "DefaultJwtRetriever";
   if (!isDefault && path.has_value() != (retriever == "FileJwtRetriever")) {
     return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("{} needs {} URL in {}", retriever, path ? "an https:" : "a file:", kEndpointKey));
+                formatted("{} needs {} URL in {}", retriever, path ? "an https:" : "a file:", kEndpointKey));
   }
   if (path) {
     KLAMM_TRY(readText(*path, ErrorCode::InvalidClientConfig));

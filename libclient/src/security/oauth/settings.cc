@@ -1,7 +1,6 @@
 #include "security/oauth/settings.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "base/text.h"
 
 namespace klamm::security {
@@ -27,7 +26,7 @@ Result<std::string_view> builtInClass(const LookUp& lookUp, std::string_view key
     if (isKnownPackage && name.substr(name.rfind('.') + 1) == simpleName) return simpleName;
   }
   return fail(ErrorCode::InvalidClientConfig,
-              fmt::format("{}={} names a Java class that is not built in; {}", key, name, advice));
+              formatted("{}={} names a Java class that is not built in; {}", key, name, advice));
 }
 
 }  // namespace klamm::security

@@ -1,11 +1,9 @@
 // Random request sequences on consumer groups (KIP-848), which classic members join and leave too.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <array>
 
+#include "base/format.h"
 #include "conformance/differential/requests/groups.h"
 #include "conformance/differential/requests/topics.h"
 #include "protocol/09_offset_fetch.h"
@@ -52,7 +50,7 @@ bool usesPattern(const DescribedGroup& group) {
 void aliasMember(Peer& peer, const Member& who, const std::string& id) {
   if (id.size() == kGeneratedIdLength && id != who.id(peer)) {
     const auto number = ++peer.numbers[who.key("ids")];
-    peer.alias(id, fmt::format("{}-id{}", who.name, number));
+    peer.alias(id, formatted("{}-id{}", who.name, number));
   }
 }
 
@@ -117,7 +115,7 @@ struct HeartbeatPlan {
     if (isFull) fields = "all fields";
     const char* patternText = "";
     if (hasPattern) patternText = *hasPattern ? "the pattern, " : "no pattern, ";
-    return fmt::format(
+    return formatted(
         "{} sends ConsumerGroupHeartbeat v{} to {} (epoch {}, {}, topics {}, {}assignor {}, owns {}{}{}){}{}",
         who.text(), version, who.group, epoch ? std::to_string(*epoch) : "as known", fields, topics, patternText,
         assignor.value_or("null"), kOwnedPartitionsTexts.at(static_cast<std::size_t>(claim)),
@@ -465,10 +463,10 @@ Step ConsumerSteps::joinOf(const Member& who) {
   const Words topics = topicsOf(who);
   const OwnedPartitions owns = claim();
   const bool hasUserData = choices_.percent(2);
-  return {fmt::format("{} joins {} (version {}, type '{}', protocols {}, subscription v{}, topics {}, owns {}{}){}",
-                      who.text(), who.group, version, type, protocols, layout, topics,
-                      kOwnedPartitionsTexts.at(static_cast<std::size_t>(owns)),
-                      hasUserData ? ", assigns user data" : "", restarts ? " after a restart" : ""),
+  return {formatted("{} joins {} (version {}, type '{}', protocols {}, subscription v{}, topics {}, owns {}{}){}",
+                    who.text(), who.group, version, type, protocols, layout, topics,
+                    kOwnedPartitionsTexts.at(static_cast<std::size_t>(owns)), hasUserData ? ", assigns user data" : "",
+                    restarts ? " after a restart" : ""),
           [=](Peer& peer) {
             if (peer.isBusy(who.name)) return;
             protocol::JoinGroupRequest request{.groupId = peer.name(who.group),
@@ -508,7 +506,7 @@ Step ConsumerSteps::describeConsumers() {
   const protocol::ConsumerGroupDescribeRequest plan{.groupIds = {choices_.percent(95) ? group() : ""},
                                                     .includeAuthorizedOperations = choices_.percent(30)};
   const std::int16_t version = choices_.version(0, 1);
-  return {fmt::format("a tool describes consumer group '{}' (version {})", plan.groupIds.front(), version),
+  return {formatted("a tool describes consumer group '{}' (version {})", plan.groupIds.front(), version),
           [=](Peer& peer) {
             auto request = plan;
             if (!plan.groupIds.front().empty()) request.groupIds = {peer.name(plan.groupIds.front())};
@@ -533,8 +531,8 @@ Step ConsumerSteps::commitInTransaction() {
   const std::int64_t offset = choices_.between(0, 50);
   const bool commits = choices_.percent(70);
   return {
-      fmt::format("a producer sends offset {} of t1-{} to {} for {} (version {}) and {}{}", offset, partition,
-                  who.group, asMember ? who.text() : "no member", version, commits ? "commits" : "aborts", textOf(how)),
+      formatted("a producer sends offset {} of t1-{} to {} for {} (version {}) and {}{}", offset, partition, who.group,
+                asMember ? who.text() : "no member", version, commits ? "commits" : "aborts", textOf(how)),
       [=](Peer& peer) {
         protocol::TxnOffsetCommitRequest request{.groupId = peer.name(who.group)};
         if (asMember) {
@@ -554,7 +552,7 @@ Step ConsumerSteps::commitInTransaction() {
 
 Step ConsumerSteps::changeTopic() {
   const auto partitions = static_cast<std::int32_t>(choices_.between(0, 3));
-  return {partitions == 0 ? "t2 is deleted" : fmt::format("t2 is created again with {} partitions", partitions + 1),
+  return {partitions == 0 ? "t2 is deleted" : formatted("t2 is created again with {} partitions", partitions + 1),
           [=](Peer& peer) {
             deleteTopic(peer, "t2");
             if (partitions > 0) createTopic(peer, "t2", partitions + 1);

@@ -2,13 +2,12 @@
 
 #include "conformance/differential/requests/groups.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 
+#include "base/format.h"
 #include "conformance/differential/requests/topics.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
@@ -89,7 +88,7 @@ Peer::Partitions readAssignment(Peer& peer, const Buffer& bytes, Json& json) {
   for (const auto& topic : assignment->assignedPartitions) {
     for (const std::int32_t index : topic.partitions) {
       partitions.emplace(topicId(peer, topic.topic.substr(peer.prefix().size())), index);
-      names.push_back(fmt::format("{}-{}", topic.topic, index));
+      names.push_back(formatted("{}-{}", topic.topic, index));
     }
   }
   peer.sort(names);
@@ -186,7 +185,7 @@ void learn(Peer& peer, const Member& member, const protocol::JoinGroupResponse& 
   if (response.errorCode != ErrorCode::None) return;
   peer.numbers[member.key("generation")] = response.generationId;
   peer.words[member.key("protocol")] = response.protocolName.value_or("");
-  const auto leaderOf = [&](std::int32_t generation) { return fmt::format("leader {} {}", member.group, generation); };
+  const auto leaderOf = [&](std::int32_t generation) { return formatted("leader {} {}", member.group, generation); };
   peer.words[leaderOf(response.generationId)] = response.leader;
   json["leaderBefore"] = peer.word(leaderOf(response.generationId - 1));
   std::string members;
@@ -208,9 +207,9 @@ Step GroupSteps::join() {
   const std::string type = choices_.percent(95) ? "consumer" : choices_.oneOf<std::string>({"connect", ""});
   const std::int32_t session = choices_.percent(97) ? 300'000 : 1;
   const std::string topic = choices_.oneOf<std::string>({"t1", "t1", "t1", "t1", "t1", "t2", ""});
-  return {fmt::format("{} joins {} (version {}, type '{}', protocols [{}], session {} ms, reads {}){}", who.text(),
-                      who.group, version, type, fmt::join(protocols, ", "), session, topic.empty() ? "nothing" : topic,
-                      textOf(identity)),
+  return {formatted("{} joins {} (version {}, type '{}', protocols [{}], session {} ms, reads {}){}", who.text(),
+                    who.group, version, type, joinedWith(protocols, ", "), session, topic.empty() ? "nothing" : topic,
+                    textOf(identity)),
           [=](Peer& peer) {
             if (peer.isBusy(who.name)) return;
             protocol::JoinGroupRequest request;
@@ -240,8 +239,8 @@ Step GroupSteps::syncOf(const Member& who) {
   const std::string protocol = choices_.percent(90) ? "" : choices_.oneOf<std::string>({"range", "other"});
   const bool assigns = choices_.percent(90);
   return {
-      fmt::format("{} syncs in {} (version {}{}{}){}", who.text(), who.group, version,
-                  protocol.empty() ? "" : ", protocol " + protocol, assigns ? "" : ", no assignments", textOf(how)),
+      formatted("{} syncs in {} (version {}{}{}){}", who.text(), who.group, version,
+                protocol.empty() ? "" : ", protocol " + protocol, assigns ? "" : ", no assignments", textOf(how)),
       [=](Peer& peer) {
         if (peer.isBusy(who.name)) return;
         protocol::SyncGroupRequest request;
@@ -252,7 +251,7 @@ Step GroupSteps::syncOf(const Member& who) {
         request.protocolType = "consumer";
         request.protocolName = protocol.empty() ? peer.word(who.key("protocol")) : protocol;
         const std::string id = who.id(peer);
-        if (assigns && id == peer.word(fmt::format("leader {} {}", who.group, request.generationId))) {
+        if (assigns && id == peer.word(formatted("leader {} {}", who.group, request.generationId))) {
           const std::string members = peer.word("members " + who.group);
           for (std::size_t at = 0, end = 0;; at = end + 1) {
             end = members.find('\n', at);
@@ -275,7 +274,7 @@ Step GroupSteps::heartbeat() {
   const Member who = member();
   const MemberIdentity how = identity();
   const std::int16_t version = choices_.version(who.instance ? 3 : 0, 4);
-  return {fmt::format("{} sends a heartbeat to {} (version {}){}", who.text(), who.group, version, textOf(how)),
+  return {formatted("{} sends a heartbeat to {} (version {}){}", who.text(), who.group, version, textOf(how)),
           [=](Peer& peer) {
             protocol::HeartbeatRequest request;
             request.groupId = peer.name(who.group);
@@ -291,8 +290,8 @@ Step GroupSteps::leave() {
   const MemberIdentity how = identity();
   const std::int16_t version = choices_.version(who.instance ? 3 : 0, 5);
   const bool another = version >= 3 && choices_.percent(20);
-  return {fmt::format("{} leaves {} (version {}){}{}", who.text(), who.group, version, textOf(how),
-                      another ? ", and is removed with it static member d" : ""),
+  return {formatted("{} leaves {} (version {}){}{}", who.text(), who.group, version, textOf(how),
+                    another ? ", and is removed with it static member d" : ""),
           [=](Peer& peer) {
             if (awaitsSync(peer, who.name) || (another && awaitsSync(peer, "d"))) return;
             protocol::LeaveGroupRequest request;
@@ -318,9 +317,9 @@ Step GroupSteps::commit() {
   const auto partition = static_cast<std::int32_t>(choices_.between(0, 2));
   const std::int64_t offset = choices_.between(-1, 50);
   const std::size_t note = metadataSize();
-  return {fmt::format("{} commits offset {} of {}-{} to {} (version {}, {} bytes of metadata){}",
-                      alone ? "a tool" : who.text(), offset, topic, partition, who.group, version, note,
-                      alone ? "" : textOf(how)),
+  return {formatted("{} commits offset {} of {}-{} to {} (version {}, {} bytes of metadata){}",
+                    alone ? "a tool" : who.text(), offset, topic, partition, who.group, version, note,
+                    alone ? "" : textOf(how)),
           [=](Peer& peer) {
             protocol::OffsetCommitRequest request;
             request.groupId = peer.name(who.group);
@@ -349,8 +348,8 @@ Step GroupSteps::fetch() {
   const bool all = version >= 2 && choices_.percent(50);
   const bool asMember = version >= 9 && choices_.percent(50);
   const std::string topic = choices_.oneOf<std::string>({"t1", "t2", "unknown"});
-  return {fmt::format("{} fetches the offsets of {} in {} (version {})", asMember ? who.text() : "a tool",
-                      all ? "everything" : topic, who.group, version),
+  return {formatted("{} fetches the offsets of {} in {} (version {})", asMember ? who.text() : "a tool",
+                    all ? "everything" : topic, who.group, version),
           [=](Peer& peer) {
             protocol::OffsetFetchRequest request;
             const std::vector<std::int32_t> partitions{0, 1, 2};
@@ -379,7 +378,7 @@ Step GroupSteps::fetch() {
 Step GroupSteps::deleteOffsets() {
   const std::string from = group();
   const std::string topic = choices_.oneOf<std::string>({"t1", "t2", "unknown"});
-  return {fmt::format("a tool deletes the offsets of {} in {}", topic, from), [=](Peer& peer) {
+  return {formatted("a tool deletes the offsets of {} in {}", topic, from), [=](Peer& peer) {
             protocol::OffsetDeleteRequest request;
             request.groupId = peer.name(from);
             request.topics.emplace_back().name = peer.name(topic);
@@ -392,7 +391,7 @@ Step GroupSteps::describe() {
   const std::string which = choices_.percent(90) ? group() : "unknown";
   const std::int16_t version = choices_.version(0, 6);
   const bool operations = version >= 3 && choices_.percent(30);
-  return {fmt::format("a tool describes {} (version {}{})", which, version, operations ? ", with operations" : ""),
+  return {formatted("a tool describes {} (version {}{})", which, version, operations ? ", with operations" : ""),
           [=](Peer& peer) {
             protocol::DescribeGroupsRequest request;
             request.groups = {peer.name(which)};
@@ -423,8 +422,7 @@ Step GroupSteps::list() {
               "CompletingRebalance"};
   if (version >= 5 && choices_.percent(60))
     types = {choices_.oneOf<std::string>({"classic", "Classic", "consumer", "share", "nonsense"})};
-  return {fmt::format("a tool lists groups (version {}, states {}, types {})", version, states, types),
-          [=](Peer& peer) {
+  return {formatted("a tool lists groups (version {}, states {}, types {})", version, states, types), [=](Peer& peer) {
             protocol::ListGroupsRequest request;
             request.statesFilter = states;
             request.typesFilter = types;
@@ -441,7 +439,7 @@ Step GroupSteps::list() {
 Step GroupSteps::deleteGroups() {
   const std::string which = choices_.percent(80) ? group() : "unknown";
   const std::int16_t version = choices_.version(0, 2);
-  return {fmt::format("a tool deletes {} (version {})", which, version), [=](Peer& peer) {
+  return {formatted("a tool deletes {} (version {})", which, version), [=](Peer& peer) {
             protocol::DeleteGroupsRequest request;
             request.groupsNames = {peer.name(which)};
             peer.send(kControl, request, version);

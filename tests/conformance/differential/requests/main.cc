@@ -1,7 +1,6 @@
 // klamm-differential: sends random request sequences to klamm-broker and Apache Kafka, and checks that the responses
 // match.
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -14,6 +13,7 @@
 #include <stdexcept>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/platform/system.h"
 #include "conformance/differential/requests/runner.h"
 #include "support/process/broker_process.h"
@@ -50,8 +50,8 @@ Broker findKafka(const std::string& home) {
   if (colon == std::string::npos) throw std::runtime_error("no Apache Kafka runs in " + home);
   const auto control = [home](const std::string& verb) {
     const std::string command =
-        fmt::format("PYTHONPATH='{}/tests/support/python' python3 -B -m klammtest.kafka {} 1 --home '{}'",
-                    KLAMM_SOURCE_DIR, verb, home);
+        klamm::formatted("PYTHONPATH='{}/tests/support/python' python3 -B -m klammtest.kafka {} 1 --home '{}'",
+                         KLAMM_SOURCE_DIR, verb, home);
     if (std::system(command.c_str()) != 0) throw std::runtime_error("failed: " + command);
   };
   return {.name = "Apache Kafka",
@@ -64,7 +64,7 @@ Broker findKafka(const std::string& home) {
 /// klamm-broker's data and log, removed at exit.
 struct Directory {
   const std::string path =
-      (std::filesystem::temp_directory_path() / fmt::format("klamm-differential-{}", ::getpid())).string();
+      (std::filesystem::temp_directory_path() / klamm::formatted("klamm-differential-{}", ::getpid())).string();
   Directory() = default;
   Directory(const Directory&) = delete;
   Directory& operator=(const Directory&) = delete;
@@ -92,13 +92,15 @@ std::vector<std::pair<std::string, std::string>> configOf(const Suite& suite, co
 
 void reportDifference(const Suite& suite, const std::vector<Step>& steps, const Difference& difference,
                       std::uint64_t seed) {
-  say(fmt::format("\nDIFFERENCE in {}, seed {}:", suite.name, seed));
-  for (std::size_t i = 0; i <= difference.during; ++i) say(fmt::format("  {:2}. {}", i + 1, steps[i].text));
-  say(fmt::format("responses to step {}{}:", difference.step + 1,
-                  difference.step == difference.during ? "" : fmt::format(", after step {}", difference.during + 1)));
+  say(klamm::formatted("\nDIFFERENCE in {}, seed {}:", suite.name, seed));
+  for (std::size_t i = 0; i <= difference.during; ++i) say(klamm::formatted("  {:2}. {}", i + 1, steps[i].text));
+  say(klamm::formatted(
+      "responses to step {}{}:", difference.step + 1,
+      difference.step == difference.during ? "" : klamm::formatted(", after step {}", difference.during + 1)));
   say("  klamm-broker: " + difference.ours);
   say("  Apache Kafka: " + difference.kafkas);
-  say(fmt::format("again: ./dev stress conformance.differential.requests {} --runs 1 --seed {}\n", suite.name, seed));
+  say(klamm::formatted("again: ./dev stress conformance.differential.requests {} --runs 1 --seed {}\n", suite.name,
+                       seed));
 }
 
 /// Returns how many runs found a difference.
@@ -115,7 +117,7 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
   std::size_t differences = 0;
   std::uint64_t run = 0;
   const auto figures = [&] {
-    return fmt::format(
+    return klamm::formatted(
         "differential {}: {} of {} sequences from seed {}, {} steps, {} responses compared, {} differences", suite.name,
         run, arguments.runs, arguments.seed, steps, responses, differences);
   };
@@ -127,7 +129,7 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
     const std::vector<Step> sequence = suite.makeSteps(*random);
     if (arguments.verbose)
       for (const Step& step : sequence) say("  " + step.text);
-    Runner runner(ours, kafka, fmt::format("{}-{}-{}", suite.name, ::getpid(), seed));
+    Runner runner(ours, kafka, klamm::formatted("{}-{}-{}", suite.name, ::getpid(), seed));
     const Outcome outcome = runner.run(suite, sequence);
     steps += outcome.steps;
     responses += outcome.responses;
@@ -144,7 +146,7 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
     }
   }
   const std::chrono::duration<double> took = systemClock().now() - start;
-  say(fmt::format("{}, {:.0f} s", figures(), took.count()));
+  say(klamm::formatted("{}, {:.0f} s", figures(), took.count()));
   return differences;
 }
 

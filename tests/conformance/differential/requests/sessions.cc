@@ -1,11 +1,10 @@
 // Random sequences of session fetches (KIP-227), while topics are written to, trimmed, deleted and recreated.
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <set>
 
+#include "base/format.h"
 #include "conformance/differential/requests/suite.h"
 #include "conformance/differential/requests/topics.h"
 #include "protocol/01_fetch.h"
@@ -33,9 +32,9 @@ struct FetchEntry {
 
   [[nodiscard]] std::string text() const {
     std::string text = place.text() + " from " + (offset < 0 ? "where it stands" : std::to_string(offset));
-    if (maxBytes != kUnlimited) text += fmt::format(", {} bytes", maxBytes);
-    if (currentLeaderEpoch >= 0) text += fmt::format(", leader epoch {}", currentLeaderEpoch);
-    if (lastFetchedEpoch >= 0) text += fmt::format(", last fetched epoch {}", lastFetchedEpoch);
+    if (maxBytes != kUnlimited) text += formatted(", {} bytes", maxBytes);
+    if (currentLeaderEpoch >= 0) text += formatted(", leader epoch {}", currentLeaderEpoch);
+    if (lastFetchedEpoch >= 0) text += formatted(", last fetched epoch {}", lastFetchedEpoch);
     return text;
   }
 };
@@ -58,8 +57,8 @@ struct FetchPlan {
                                                    {Kind::Last, "fetches for the last time"},
                                                    {Kind::WrongEpoch, "goes on with a wrong epoch"},
                                                    {Kind::UnknownSession, "names a session that nobody has"}};
-    std::string text = fmt::format("session {} {} (version {}", session, kinds.at(kind), version);
-    if (maxBytes != kUnlimited) text += fmt::format(", {} bytes", maxBytes);
+    std::string text = formatted("session {} {} (version {}", session, kinds.at(kind), version);
+    if (maxBytes != kUnlimited) text += formatted(", {} bytes", maxBytes);
     text += isolation == 1 ? ", read_committed)" : ")";
     for (const FetchEntry& entry : wanted) text += "; " + entry.text();
     for (const FetchedPartition& entry : forgotten) text += "; forgets " + entry.text();
@@ -115,7 +114,7 @@ Json batchesOf(const Buffer& records, std::int64_t& next) {
     if (!batch) return "damaged: " + batch.error().message();
     if (!*batch) break;
     next = (*batch)->header().nextOffset();
-    batches.push_back(fmt::format("{}..{}", (*batch)->header().baseOffset, next - 1));
+    batches.push_back(formatted("{}..{}", (*batch)->header().baseOffset, next - 1));
   }
   return batches;
 }
@@ -166,7 +165,7 @@ void learn(Peer& peer, const FetchPlan& plan, const protocol::FetchResponse& res
       std::string word = topic.topic.empty() ? "" : topic.topic.substr(peer.prefix().size());
       for (const auto& [key, value] : peer.words)
         if (key.starts_with("id ") && value == topic.topicId.toString()) word = key.substr(3);
-      peer.numbers[fmt::format("position {} {}-{}", plan.session, word, partition.partitionIndex)] = next;
+      peer.numbers[formatted("position {} {}-{}", plan.session, word, partition.partitionIndex)] = next;
     }
   }
   json["responses"] = flat(peer, json["responses"]);
@@ -262,7 +261,7 @@ class SessionSteps {
     const FetchedPartition where = place();
     const auto count = static_cast<std::size_t>(choices_.between(1, 4));
     const auto size = static_cast<std::size_t>(choices_.between(1, 400));
-    return {fmt::format("{} records of {} bytes are written to {}", count, size, where.text()), [=](Peer& peer) {
+    return {formatted("{} records of {} bytes are written to {}", count, size, where.text()), [=](Peer& peer) {
               produce(peer, where.topic, where.partition, makeBatch(std::vector<std::int64_t>(count, 1'000), size),
                       /*version=*/9);
             }};
@@ -271,7 +270,7 @@ class SessionSteps {
   Step cut() {
     const FetchedPartition where = place();
     const std::int64_t offset = choices_.between(-1, 8);
-    return {fmt::format("records of {} below {} are deleted", where.text(), offset), [=](Peer& peer) {
+    return {formatted("records of {} below {} are deleted", where.text(), offset), [=](Peer& peer) {
               protocol::DeleteRecordsRequest request;
               request.timeoutMs = 10'000;
               request.topics.emplace_back().name = peer.name(where.topic);

@@ -1,10 +1,9 @@
 #include "conformance/differential/requests/setting_values.h"
 
-#include <fmt/format.h>
-
 #include <cctype>
 #include <cmath>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "config/throttle_rates.h"
 
@@ -115,7 +114,7 @@ std::string edgeValue(const ConfigSpec& spec, RandomChoices& choices) {
   else
     value = spec.type == ConfigType::List ? listFor(spec, choices) : choices.oneOf(wordsFor(spec));
   if (choices.percent(5)) value.front() = static_cast<char>(std::toupper(value.front()));
-  return choices.percent(10) ? fmt::format(" {}\t", value) : value;
+  return choices.percent(10) ? formatted(" {}\t", value) : value;
 }
 
 }  // namespace klamm::differential

@@ -1,13 +1,12 @@
 // Random changes to the settings of a topic, a group, the broker and all brokers. Each change is first only validated.
 // If both brokers give the same verdict, it is sent again to be applied, and the settings are described.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <memory>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "conformance/differential/requests/setting_values.h"
 #include "conformance/differential/requests/topics.h"
@@ -216,10 +215,10 @@ bool endangersKafka(const Edit& edit) {
 std::string textOf(const Change& change) {
   constexpr const char* kApis[] = {"IncrementalAlterConfigs", "AlterConfigs", "CreateTopics"};
   constexpr const char* kOperations[] = {"SET", "DELETE", "APPEND", "SUBTRACT"};
-  std::string text = fmt::format("{} '{}':", kApis[static_cast<int>(change.api)], change.resource.word);
+  std::string text = formatted("{} '{}':", kApis[static_cast<int>(change.api)], change.resource.word);
   for (const Edit& edit : change.edits)
-    text += fmt::format(" {} {}={}", kOperations[edit.configOperation], edit.name,
-                        edit.value ? Json(*edit.value).dump() : "null");
+    text += formatted(" {} {}={}", kOperations[edit.configOperation], edit.name,
+                      edit.value ? Json(*edit.value).dump() : "null");
   return text;
 }
 

@@ -1,10 +1,8 @@
 // Random request sequences in share sessions: members acquire records and acknowledge them, rightly or wrongly.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "conformance/differential/requests/shares.h"
 #include "conformance/differential/requests/topics.h"
 #include "protocol/21_delete_records.h"
@@ -60,21 +58,21 @@ struct SharePlan {
 
   [[nodiscard]] bool has(AcknowledgeType type) const { return std::count(types.begin(), types.end(), type) > 0; }
   [[nodiscard]] std::string text() const {
-    std::string text = fmt::format("{} sends {} v{} for {}-{}", member, fetches ? "ShareFetch" : "ShareAcknowledge",
-                                   version, topic, partition);
-    if (epoch) text += fmt::format(" in epoch {}", *epoch);
+    std::string text = formatted("{} sends {} v{} for {}-{}", member, fetches ? "ShareFetch" : "ShareAcknowledge",
+                                 version, topic, partition);
+    if (epoch) text += formatted(" in epoch {}", *epoch);
     if (fetches)
-      text += fmt::format("; {} {} records, {} bytes{}", limitsRecords ? "at most" : "about", maxRecords, maxBytes,
-                          forgetsOther ? "; forgets the other partition" : "");
+      text += formatted("; {} {} records, {} bytes{}", limitsRecords ? "at most" : "about", maxRecords, maxBytes,
+                        forgetsOther ? "; forgets the other partition" : "");
     if (count > 0)
-      text += fmt::format("; types {} for {} of {}'s records after {}{}", types, count, owner, skipped,
-                          kRangeFlaws[flaw].first);
+      text += formatted("; types {} for {} of {}'s records after {}{}", types, count, owner, skipped,
+                        kRangeFlaws[flaw].first);
     return text;
   }
 };
 
 std::set<std::int64_t>& heldBy(Peer& peer, const std::string& member, std::int32_t partition) {
-  return peer.offsets[fmt::format("{} {}", member, partition)];
+  return peer.offsets[formatted("{} {}", member, partition)];
 }
 
 Ranges rangesFor(Peer& peer, const SharePlan& plan) {
@@ -259,7 +257,7 @@ class ShareFetchSteps {
         {"share.partition.max.record.locks", scenario_ == Scenario::FewLocks ? "100" : "2000"},
         {"share.record.lock.duration.ms", "60000"},
         {"share.renew.acknowledge.enable", choices_.percent(80) ? "true" : "false"}};
-    std::vector<Step> steps{{fmt::format("a group at offset 1 of t1-0 and t1-1, with {}", settings),
+    std::vector<Step> steps{{formatted("a group at offset 1 of t1-0 and t1-1, with {}", settings),
                              [=](Peer& peer) { prepareSharePartitions(peer, settings); }, true}};
     for (auto left = choices_.between(30, 80); left > 0; --left) steps.push_back(next());
     return steps;
@@ -337,12 +335,12 @@ class ShareFetchSteps {
     const auto records = static_cast<std::size_t>(choices_.between(1, scenario_ == Scenario::FewLocks ? 70 : 10));
     if ((scenario_ == Scenario::ReadUncommitted || scenario_ == Scenario::ReadCommitted) && choices_.percent(65)) {
       const bool commits = choices_.percent(40);
-      return {fmt::format("a transaction begins with {} records, or {}", records, commits ? "commits" : "aborts"),
+      return {formatted("a transaction begins with {} records, or {}", records, commits ? "commits" : "aborts"),
               [=](Peer& peer) { toggleTransaction(peer, records, commits); }};
     }
     if (scenario_ == Scenario::Deletions && choices_.percent(30)) {
       const std::int64_t offset = choices_.oneOf(batchEnds_);  // inside a batch, see docs/deviations.md
-      return {fmt::format("the records before offset {} are deleted", offset), [=](Peer& peer) {
+      return {formatted("the records before offset {} are deleted", offset), [=](Peer& peer) {
                 compareCall(peer, protocol::DeleteRecordsRequest{{{peer.name("t1"), {{0, offset}}}}, 10'000},
                             /*version=*/2);
                 peer.numbers["skips"] = 2;
@@ -350,7 +348,7 @@ class ShareFetchSteps {
     }
     const std::int32_t index = partition();
     batchEnds_.push_back(batchEnds_.back() + static_cast<std::int64_t>(records));
-    return {fmt::format("t1-{} gets a batch of {} records", index, records),
+    return {formatted("t1-{} gets a batch of {} records", index, records),
             [=](Peer& peer) {
               produce(peer, "t1", index, makeBatch(std::vector<std::int64_t>(records, 1), 1), /*version=*/12);
             },

@@ -1,11 +1,9 @@
 // Random request sequences on share groups: members, admin tools, and requests that are meant for other groups.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <array>
 
+#include "base/format.h"
 #include "conformance/differential/requests/groups.h"
 #include "conformance/differential/requests/shares.h"
 #include "conformance/differential/requests/topics.h"
@@ -89,7 +87,7 @@ void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& r
     isStable = isStable && member.memberEpoch == group.groupEpoch;
     member.memberEpoch = comparedEpoch(peer, member.memberEpoch);
     for (const auto& topic : std::exchange(member.assignment.topicPartitions, {}))
-      for (const std::int32_t index : topic.partitions) assigned.insert(fmt::format("{}-{}", topic.topicName, index));
+      for (const std::int32_t index : topic.partitions) assigned.insert(formatted("{}-{}", topic.topicName, index));
   }
   Json json = jsonOf(response, /*version=*/1);
   for (const char* key : {"groupEpoch", "assignmentEpoch"})
@@ -166,8 +164,8 @@ class ShareGroupSteps final : public GroupSteps {
     const auto words = topics();
     const bool subscribes = choices_.percent(20);
     const auto flaw = choices_.percent(15) ? choices_.oneOf(kShareFlaws) : kShareFlaws.front();
-    return {fmt::format("{} sends ShareGroupHeartbeat (topics {}{}{})", who.text(), words,
-                        subscribes ? "" : " only to join", flaw.first),
+    return {formatted("{} sends ShareGroupHeartbeat (topics {}{}{})", who.text(), words,
+                      subscribes ? "" : " only to join", flaw.first),
             [=](Peer& peer) {
               ShareHeartbeat request{peer.name("g1"), who.name,
                                      std::max(generationOf(peer, who, MemberIdentity::Own), 0)};
@@ -202,7 +200,7 @@ class ShareGroupSteps final : public GroupSteps {
   Step describeMembers() {
     const std::string word = anyGroup();
     const bool operations = choices_.percent(30);
-    return {fmt::format("a tool describes share group '{}'", word),
+    return {formatted("a tool describes share group '{}'", word),
             [=](Peer& peer) { describeShareGroup(peer, {{groupId(peer, word)}, operations}); }};
   }
 
@@ -212,8 +210,8 @@ class ShareGroupSteps final : public GroupSteps {
     const auto words = topics();
     const std::vector<std::int32_t> indexes = {0, 1};  // for a missing one, see docs/deviations.md
     const std::int16_t version = choices_.version(0, 1);
-    return {fmt::format("a tool describes the start offsets of {} in '{}' (version {})",
-                        all ? "everything" : fmt::format("{} {}", words, indexes), word, version),
+    return {formatted("a tool describes the start offsets of {} in '{}' (version {})",
+                      all ? "everything" : formatted("{} {}", words, indexes), word, version),
             [=](Peer& peer) {
               protocol::DescribeShareGroupOffsetsRequest request{{{groupId(peer, word), std::nullopt}}};
               auto& named = request.groups[0].topics.emplace();
@@ -233,7 +231,7 @@ class ShareGroupSteps final : public GroupSteps {
     const auto words = topics();
     const auto indexes = partitions();
     const std::int64_t offset = choices_.between(-1, 4);
-    return {fmt::format("a tool sets the start offsets of {} {} in '{}' to {}", words, indexes, word, offset),
+    return {formatted("a tool sets the start offsets of {} {} in '{}' to {}", words, indexes, word, offset),
             [=](Peer& peer) {
               protocol::AlterShareGroupOffsetsRequest request{groupId(peer, word)};
               for (const std::string& topic : words) {
@@ -247,7 +245,7 @@ class ShareGroupSteps final : public GroupSteps {
   Step deleteStarts() {
     const std::string word = anyGroup();
     const auto words = topics();
-    return {fmt::format("a tool deletes the start offsets of {} in '{}'", words, word), [=](Peer& peer) {
+    return {formatted("a tool deletes the start offsets of {} in '{}'", words, word), [=](Peer& peer) {
               protocol::DeleteShareGroupOffsetsRequest request{groupId(peer, word)};
               for (const std::string& topic : words) request.topics.push_back({peer.name(topic)});
               compareCall(peer, request, /*version=*/0);

@@ -1,7 +1,6 @@
 // Random request sequences on the share coordinator, as group coordinators and partition leaders send them.
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "conformance/differential/requests/shares.h"
 #include "conformance/differential/requests/topics.h"
 #include "protocol/83_initialize_share_group_state.h"
@@ -73,7 +72,7 @@ class StateSteps {
     data.partition = choices_.oneOf<std::int32_t>({1, 1, 1, 2, -1});
     if (choices_.percent(30)) plan.topics[0].partitions.push_back(data);
     if (choices_.percent(2)) plan.topics[0].partitions.clear();
-    return {fmt::format("{} {} (version {}): {}", verb, topic, version, protocol::toJson(plan, version)),
+    return {formatted("{} {} (version {}): {}", verb, topic, version, protocol::toJson(plan, version)),
             [=](Peer& peer) {
               Request request = plan;
               if (!plan.groupId.empty()) request.groupId = peer.name(plan.groupId);

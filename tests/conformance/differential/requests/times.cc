@@ -1,12 +1,11 @@
 // Random logs, and offset lookups by timestamp in them.
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <limits>
 
+#include "base/format.h"
 #include "conformance/differential/requests/compacted.h"
 #include "conformance/differential/requests/suite.h"
 #include "conformance/differential/requests/topics.h"
@@ -26,7 +25,7 @@ void noteLeaderEpoch(Peer& peer, const std::string& topic) {
   const std::int32_t epoch = leaderEpoch(peer, topic);
   peer.numbers["epoch"] = epoch;
   for (std::int32_t past = 0; past <= epoch; ++past)
-    peer.numbers.emplace(fmt::format("life of epoch {}", past), peer.number("starts", 0));
+    peer.numbers.emplace(formatted("life of epoch {}", past), peer.number("starts", 0));
 }
 
 class TimeSteps {
@@ -74,7 +73,7 @@ class TimeSteps {
         {"retention.ms", "-1"},
         {"segment.ms", choices_.oneOf<std::string>({"1", "200", "500", "604800000"})},
         {"index.interval.bytes", choices_.oneOf<std::string>({"0", "100", "4096"})}};
-    return {fmt::format("a topic with {}", config),
+    return {formatted("a topic with {}", config),
             [=](Peer& peer) {
               createTopic(peer, "log", 1, config);
               noteLeaderEpoch(peer, peer.name("log"));
@@ -99,7 +98,7 @@ class TimeSteps {
     const auto codec = static_cast<compress::CompressionType>(choices_.percent(60) ? 0 : choices_.between(1, 4));
     const std::size_t size = choices_.percent(90) ? 10 : 3'000;
     const bool stamps = stamps_;
-    return {fmt::format("records of {} bytes are written, codec {}, at {}", size, static_cast<int>(codec), times),
+    return {formatted("records of {} bytes are written, codec {}, at {}", size, static_cast<int>(codec), times),
             [=](Peer& peer) {
               if (stamps) ::usleep(2'000);  // so that no two batches have the same time
               if (times.front() < 0) peer.numbers["has untimed"] = 1;
@@ -119,11 +118,11 @@ class TimeSteps {
     if (!compacted_.empty()) epochAhead = std::max<std::int64_t>(epochAhead, 0);
     const bool namesEpoch = version >= 4 && choices_.percent(30);
     const std::int32_t partition = choices_.percent(98) ? 0 : 4;
-    return {fmt::format("the offset at {} is looked up (version {}{}{}{}{})",
-                        at == kStamped ? "the last batch's time" : std::to_string(at), version,
-                        isolation == 1 ? ", read_committed" : "", replica == -1 ? "" : ", as a debugging consumer",
-                        namesEpoch ? fmt::format(", leader epoch {:+}", epochAhead) : "",
-                        partition == 0 ? "" : ", a partition that is not there"),
+    return {formatted("the offset at {} is looked up (version {}{}{}{}{})",
+                      at == kStamped ? "the last batch's time" : std::to_string(at), version,
+                      isolation == 1 ? ", read_committed" : "", replica == -1 ? "" : ", as a debugging consumer",
+                      namesEpoch ? formatted(", leader epoch {:+}", epochAhead) : "",
+                      partition == 0 ? "" : ", a partition that is not there"),
             [=, compacted = compacted_](Peer& peer) {
               protocol::ListOffsetsRequest request;
               request.replicaId = replica;
@@ -148,13 +147,12 @@ class TimeSteps {
                    Json& json) {
     if (found.timestamp > kBegin + 100'000'000'000 && found.timestamp < kFuture) json["timestamp"] = "now";
     if (found.leaderEpoch >= 0)
-      json["leaderEpoch"] =
-          fmt::format("of start {}", peer.number(fmt::format("life of epoch {}", found.leaderEpoch), -1));
+      json["leaderEpoch"] = formatted("of start {}", peer.number(formatted("life of epoch {}", found.leaderEpoch), -1));
   }
 
   Step cut() {
     const std::int64_t offset = choices_.between(-1, 20);
-    return {fmt::format("records below {} are deleted", offset), [=](Peer& peer) {
+    return {formatted("records below {} are deleted", offset), [=](Peer& peer) {
               protocol::DeleteRecordsRequest request;
               request.timeoutMs = 10'000;
               request.topics.emplace_back().name = peer.name("log");

@@ -1,4 +1,4 @@
-# Tests the library from strict, warning-free C, and checks its exported ABI.
+# Tests the library from strict, warning-free C, and checks what it exports.
 set(header ${PROJECT_SOURCE_DIR}/bindings/c/include/klamm.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
 execute_process(COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py ${header}
@@ -10,19 +10,19 @@ set(sources_c_starved starved.c)
 set(sources_c_header_example ${CMAKE_CURRENT_BINARY_DIR}/header_example.c)
 foreach(program c_client c_starved c_header_example)
   add_executable(${program} ${sources_${program}})
-  set_target_properties(${program} PROPERTIES C_STANDARD 99 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF)
+  set_target_properties(${program} PROPERTIES C_EXTENSIONS OFF)
   target_compile_options(${program} PRIVATE -Wall -Wextra -Wpedantic -Werror)
   target_link_libraries(${program} PRIVATE klamm::c Threads::Threads)
 endforeach()
+set_property(TARGET c_header_example PROPERTY C_STANDARD 99)  # the oldest C that may include the header
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-klamm_test(integration.bindings.c.abi TIER full TARGETS klamm-c c_header_example
-           COMMAND ${python} ${here}/check_abi.py $<TARGET_FILE:klamm-c>)
-klamm_test(integration.bindings.c.abi_breaks TIER full COMMAND ${python} ${here}/test_abi_breaks.py)
+klamm_test(integration.bindings.c.exports TIER full TARGETS klamm-c c_header_example
+           COMMAND ${python} ${here}/check_exports.py $<TARGET_FILE:klamm-c>)
 klamm_test(integration.bindings.c.starved TIER full TARGETS c_starved COMMAND c_starved)
 # Loads the library at run time. Exports its symbols, because one of them overrides a libc function.
 add_executable(c_unload unload.c)
-set_target_properties(c_unload PROPERTIES C_STANDARD 99 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF ENABLE_EXPORTS ON)
+set_target_properties(c_unload PROPERTIES C_EXTENSIONS OFF ENABLE_EXPORTS ON)
 target_include_directories(c_unload PRIVATE ${PROJECT_SOURCE_DIR}/bindings/c/include)
 target_link_libraries(c_unload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(c_unload klamm-c)

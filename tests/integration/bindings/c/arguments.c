@@ -157,10 +157,6 @@ void test_reading_arguments(void) {
 void test_struct_sizes(void) {
   klamm_producer_t* producer = new_producer(NULL);
   klamm_producer_record_t record = {0};
-  struct {
-    klamm_partition_t known;
-    int64_t newer;
-  } larger;
   klamm_partitions_t* list = klamm_partitions_new();
 
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_producer_send(producer, &record, &error)); /* struct_size is not set */
@@ -169,17 +165,13 @@ void test_struct_sizes(void) {
   record.struct_size = (size_t)-1;
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_producer_send(producer, &record, &error));
 
-  /* A program newer than the library: unknown fields are accepted if they are zero, and rejected otherwise. */
-  memset(&larger, 0, sizeof larger);
-  larger.known.struct_size = sizeof larger;
-  larger.known.topic = "t";
-  larger.known.offset = 7;
-  OK(klamm_partitions_add_entry(list, &larger.known, &error));
-  larger.newer = 1;
-  FAILS(KLAMM_UNSUPPORTED_VERSION, klamm_partitions_add_entry(list, &larger.known, &error));
-  larger.newer = 0;
-  larger.known.reserved = 1;
-  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_partitions_add_entry(list, &larger.known, &error));
+  klamm_partition_t entry = {.struct_size = sizeof entry, .topic = "t", .offset = 7};
+  OK(klamm_partitions_add_entry(list, &entry, &error));
+  entry.struct_size = sizeof entry + sizeof(int64_t);
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_partitions_add_entry(list, &entry, &error));
+  entry.struct_size = sizeof entry;
+  entry.reserved = 1;
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_partitions_add_entry(list, &entry, &error));
   CHECK(klamm_partitions_count(list) == 1);
   CHECK(klamm_partitions_at(list, 0)->struct_size == sizeof(klamm_partition_t) &&
         klamm_partitions_at(list, 0)->offset == 7);

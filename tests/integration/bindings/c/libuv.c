@@ -125,6 +125,17 @@ static void watch(uv_poll_t* handle, int32_t descriptor) {
         uv_poll_start(handle, UV_READABLE, on_readable) == 0);
 }
 
+/* It reads the records before their transaction commits. */
+static klamm_consumer_t* new_uncommitted_consumer(void) {
+  const char* pairs[] = {"isolation.level", "read_uncommitted", "enable.auto.commit", "false", "group.id", topic, NULL};
+  klamm_config_t* config = config_with(pairs);
+  OK(klamm_config_set(config, "auto.offset.reset", "earliest", &error));
+  klamm_consumer_t* created = NULL;
+  OK(klamm_consumer_new(config, &created, &error));
+  klamm_config_free(config);
+  return created;
+}
+
 static void start_clients(void) {
   const char* pairs[] = {"transactional.id", topic, "buffer.memory", "65536", NULL};
   klamm_config_t* config = config_with(pairs);
@@ -137,7 +148,7 @@ static void start_clients(void) {
   OK(klamm_producer_new(config, &options, &producer, &error));
   OK(klamm_producer_ready_descriptor(producer, &descriptor, &error));
   watch(&producer_watch, descriptor);
-  consumer = new_consumer(topic);
+  consumer = new_uncommitted_consumer();
   OK(klamm_consumer_ready_descriptor(consumer, &descriptor, &error));
   watch(&consumer_watch, descriptor);
   OK(klamm_consumer_subscribe(consumer, &topic, 1, &listener, &error));

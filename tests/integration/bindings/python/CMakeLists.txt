@@ -37,7 +37,7 @@ klamm_pytest(start_positions)
 foreach(name producer consumer aio delivery serializers parallel process metrics share transform)
   klamm_pytest(${name})
 endforeach()
-klamm_pytest(arguments NEEDS otelpython)
+klamm_pytest(arguments)
 klamm_pytest_options(test_otel.py)  # only this Python has OpenTelemetry, so the other tests show that it is optional
 list(TRANSFORM pytest_options REPLACE /peers/pytest/ /peers/otel-python/)
 klamm_test(integration.bindings.python.otel TIER full NEEDS otelpython ${pytest_options})

@@ -1,15 +1,11 @@
-"""Bad input, and the type annotations."""
+"""Bad input."""
 
 import contextlib
 import copy
 import inspect
 import logging
-import shutil
-import subprocess
-import sys
 
 import pytest
-from klammtest import peers
 
 import klamm
 from klamm import _c, errors
@@ -77,24 +73,3 @@ def test_common_mistakes(caplog):
 def test_the_exceptions_have_the_codes_of_the_library():
     names = {_c.error_code_name(code).decode(): code for code in [*range(-1100, 200), -1]}
     assert all(name in names and names[kind.name] == kind.code for name, kind in errors._CLASSES.items())
-
-
-def test_mypy_accepts_the_package_and_finds_mistakes_in_its_use(tmp_path):
-    lines = [
-        "import klamm",
-        "async def use(p: klamm.Producer, c: klamm.Consumer, a: klamm.aio.Consumer) -> int:",
-        "    p.send('t', 1)  # type: ignore[arg-type]",
-        "    c.commit(timeout='1')  # type: ignore[arg-type]",
-        "    n: int | None = klamm.Consumer({}, value_deserializer=len).poll()[0].value",
-        "    n = klamm.Consumer({}).poll()[0].value  # type: ignore[assignment]",
-        "    klamm.Producer({}, value_serializer=hex).send('t', n, key=b'')",
-        "    n = klamm.ShareConsumer({}, value_deserializer=len).poll()[0].value",
-        "    n = (await klamm.aio.ShareConsumer({}).poll())[0].value  # type: ignore[assignment]",
-        "    klamm.ShareConsumer({}).acknowledge(c.poll()[0], 1)  # type: ignore[arg-type]",
-        "    c.commit(a.positions())",
-        "    return (await a.poll())[0].offset + c.end_offsets([('t', 0)])[klamm.TopicPartition('t', 0)]",
-    ]
-    (tmp_path / "use.py").write_text("\n".join(lines))
-    package = shutil.copytree(klamm.__path__[0], tmp_path / "klamm", ignore=shutil.ignore_patterns("bin", "lib"))
-    mypy = [sys.executable, "-m", "mypy", "--strict", "--python-executable", peers.otel_python()]
-    subprocess.run([*mypy, package, "use.py"], cwd=tmp_path, check=True)

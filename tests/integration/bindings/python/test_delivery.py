@@ -15,7 +15,6 @@ import sys
 import threading
 import time
 import tracemalloc
-import types
 import weakref
 
 import pytest
@@ -83,36 +82,9 @@ async def cancelled_lists(consumer, handle):
 # ---- runtimes
 
 
-def eager_for_311(loop, coroutine, **options):
-    """Runs a task's first step inside create_task(), like asyncio.eager_task_factory."""
-
-    @types.coroutine
-    def resume(waiting):
-        try:
-            for turn in itertools.count():
-                try:
-                    yield waiting
-                except BaseException as error:
-                    waiting = coroutine.throw(error)
-                else:
-                    waiting = coroutine.send(None) if turn else waiting
-        except StopIteration as end:
-            return end.value
-
-    try:
-        first = coroutine.send(None)
-    except StopIteration as end:
-        future = loop.create_future()
-        future.set_result(end.value)
-        return future
-    rest = resume(first)
-    next(rest)  # only a started generator passes on a cancellation
-    return asyncio.Task(rest, loop=loop, **options)
-
-
 def eager(test):
     async def start():
-        asyncio.get_running_loop().set_task_factory(getattr(asyncio, "eager_task_factory", eager_for_311))
+        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
         await test
         asyncio.get_running_loop().set_task_factory(None)
 

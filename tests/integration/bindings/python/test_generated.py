@@ -10,17 +10,17 @@ from klammtest.run import ROOT, run
 from klamm import _c as c
 
 
-def test_the_structs_have_the_layout_that_the_compiler_gives_them():
-    lines = {
-        f"klamm{re.sub('(?=[A-Z])', '_', name).lower()}_t.{field} {place.offset} {place.size}"
-        for name, struct in vars(c).items()
-        if isinstance(struct, type)
-        for field, _ in getattr(struct, "_fields_", ())
-        for place in [getattr(struct, field)]
-    }
-    # integration.bindings.c.abi compares this file with the compiler.
-    recorded = (ROOT / "bindings" / "c" / "abi.txt").read_text()
-    assert lines == set(map(" ".join, re.findall(r"field (\S+): .*, offset (\d+), size (\d+)", recorded)))
+def test_the_structs_have_the_layout_that_the_compiler_gives_them(tmp_path):
+    lines = ["#include <klamm.h>", "#include <stddef.h>"]
+    for name, struct in vars(c).items():
+        for field, _ in getattr(struct, "_fields_", ()) if isinstance(struct, type) else ():
+            kind, place = f"klamm{re.sub('(?=[A-Z])', '_', name).lower()}_t", getattr(struct, field)
+            lines.append(f"static_assert(offsetof({kind}, {field}) == {place.offset});")
+            lines.append(f"static_assert(sizeof((({kind}*)0)->{field}) == {place.size});")
+            lines.append(f"static_assert(sizeof({kind}) == {ctypes.sizeof(struct)});")
+    assert len(lines) > 100
+    (tmp_path / "layout.c").write_text("\n".join(lines))
+    run("cc", "-std=c23", "-fsyntax-only", "-I", ROOT / "bindings" / "c" / "include", tmp_path / "layout.c")
 
 
 def test_a_wrong_call_never_reaches_the_library():

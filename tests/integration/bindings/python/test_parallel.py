@@ -98,7 +98,7 @@ for key in b"a", b"b", b"c":
 """
 ON_THREADS = {"module": "", "barrier": "threading", "define": "def", "wait": "_ =", "start": ""}
 IN_TASKS = {"module": "aio.", "barrier": "asyncio", "define": "async def", "wait": "await"}
-EAGER = "runner = asyncio.Runner(); runner.get_loop().set_task_factory(getattr(asyncio, 'eager_task_factory', None))"
+EAGER = "runner = asyncio.Runner(); runner.get_loop().set_task_factory(asyncio.eager_task_factory)"
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Generic, Literal, TypeVar, Union
+from typing import Annotated, Any, Generic, Literal, TypedDict, TypeVar, Union
 
 import fastavro
 import numpy
@@ -29,7 +29,6 @@ from google.protobuf import descriptor_pb2, message_factory
 from klammtest.run import ROOT
 from klammtest.tables import read_table
 from pydantic.alias_generators import to_camel
-from typing_extensions import TypedDict
 
 import klamm.testing
 from klamm import SerializationContext, errors

@@ -74,6 +74,19 @@ TEST_F(Waiting, ANegativeTimeoutIsRefusedAndChangesNothing) {
   EXPECT_TRUE(consumer.committed({partition_}, Millis::max()).empty());
 }
 
+TEST_F(Waiting, APassedDeadlineMeansNoWait) {
+  Consumer<Text, Text> consumer(member());
+  consumer.assign({partition_});
+  ASSERT_EQ(consumer.poll(std::chrono::hours::max()).count(), 1U);
+  EXPECT_TRUE(consumer.poll(-1ns).empty());
+  EXPECT_EQ(consumer.position(partition_, -1ns), 1);
+  EXPECT_THROW((void)consumer.committed({partition_}, -1.5us), TimeoutException);
+  EXPECT_THROW((void)cluster_.awaitCommitted("g", "t", 0, 1, -1ns), TimeoutException);
+  EXPECT_TRUE(consumer.committed({partition_}, std::chrono::nanoseconds::max()).empty());
+  EXPECT_TRUE(shareConsumer().poll(-1ns).empty());
+  EXPECT_EQ(cluster_.leader("t", 0, 1.5min), cluster_.leader("t", 0, -1ns));
+}
+
 #ifdef RUSAGE_THREAD
 TEST(ExpiredDeadline, DoesNotPutTheThreadToSleep) {
   const auto sleeps = [] {

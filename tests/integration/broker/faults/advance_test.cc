@@ -126,7 +126,7 @@ TEST_F(Advance, ByZeroWaitsForMarkersAlsoAfterARestart) {
   cluster().advance(0ms);  // an open transaction is not ending
   const int node = cluster().leader("__transaction_state", 0);
   cluster().moveLeader("t", 0, node % 3 + 1);
-  cluster().holdRequests("WriteTxnMarkers", {.count = kAllRequests, .clientId = fmt::format("node-{}", node)});
+  cluster().holdRequests("WriteTxnMarkers", {.count = kAllRequests, .clientId = formatted("node-{}", node)});
   producer.commitTransaction();
   EXPECT_THROW(cluster().advance(0ms, 100ms), TimeoutException);
   EXPECT_EQ(stableOffset(), 0);

@@ -77,7 +77,7 @@ class EveryWay : public FaultTest, public testing::WithParamInterface<std::tuple
   }
 
  private:
-  std::string file_ = fmt::format("{}klamm-scenario-{}", testing::TempDir(), ::getpid());
+  std::string file_ = formatted("{}klamm-scenario-{}", testing::TempDir(), ::getpid());
 };
 
 /// Injects a fault, given both as a text command and as the equivalent API call.
@@ -298,8 +298,8 @@ TEST_P(EveryWay, DropsOneRequestOrResponseAndRecordsItDespiteAKill) {
   cluster().kill(1);
   std::string journal;
   for (const RecordedRequest& request : cluster().requests({}, 1))
-    journal += fmt::format("{} {} {} {}{};", request.number, request.clientId, request.topics.at(0), request.fault,
-                           request.error);
+    journal += formatted("{} {} {} {}{};", request.number, request.clientId, request.topics.at(0), request.fault,
+                         request.error);
   EXPECT_EQ(journal,
             "2 test lost drop-request;3 test stored drop-response;4 test lost hold-request;5 test lost ;"
             "6 a \"b\"\n stored TOPIC_ALREADY_EXISTS;");
@@ -341,7 +341,7 @@ TEST_P(EveryWay, MovesALeaderToAnyInSyncReplica) {
   start(3);
   create("t", {1, 2, 3}).get();
   for (const int target : {3, 2, 2, 1}) {
-    INJECT(fmt::format("move-leader t 0 {}", target), moveLeader("t", 0, target));
+    INJECT(formatted("move-leader t 0 {}", target), moveLeader("t", 0, target));
     for (int node = 1; node <= 3; ++node) EXPECT_EQ(describe(node, "t").topics.at(0).partitions.at(0).leaderId, target);
     EXPECT_EQ(INJECT("leader t 0", leader("t", 0)), target);
     produce();

@@ -1,7 +1,6 @@
 #pragma once
 // Provides an embedded or multi-process cluster, and sends raw requests without retries.
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <klamm/broker/embedded.h>
 #include <klamm/exceptions.h>
@@ -12,6 +11,7 @@
 #include <sstream>
 #include <thread>
 
+#include "base/format.h"
 #include "net/transport.h"
 #include "protocol/frame.h"
 #include "support/process/broker_process.h"
@@ -73,7 +73,7 @@ class ClusterTest : public testing::Test {
     if (asProcesses) {
       const char* bin = std::getenv("KLAMM_BIN");
       if (bin == nullptr) throw std::runtime_error("set KLAMM_BIN to the directory that contains klamm");
-      tool_.emplace(klamm::test::BrokerProcessOptions{.program = fmt::format("{}/klamm", bin), .clusterNodes = nodes});
+      tool_.emplace(klamm::test::BrokerProcessOptions{.program = formatted("{}/klamm", bin), .clusterNodes = nodes});
       tool_->start();
     } else {
       embedded = Embedded::start({.nodes = nodes, .config = embeddedConfig, .faultPort = 0, .shortcuts = shortcuts});

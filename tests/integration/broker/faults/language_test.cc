@@ -1,7 +1,7 @@
 // Checks the parser and the error responses, without a cluster.
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "base/format.h"
 #include "faults/command.h"
 #include "faults/error_response.h"
 #include "faults/request_summary.h"
@@ -75,7 +75,7 @@ TEST(RequestSummary, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
     if (api.name.ends_with("Configs") || api.name == "FindCoordinator") continue;  // see the next test
     if (!namesTopics(api.key) && !namesGroups(api.key)) continue;
     for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
-      SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
+      SCOPED_TRACE(formatted("{} v{}", api.name, version));
       protocol::test::AnyMessage request(*api.request);
       hostile::EveryFieldFiller(version, *api.request).fill({request.get().object, api.request->ops});
       const RequestSummary found = summarize(std::as_const(request).get());
@@ -112,10 +112,10 @@ std::string errorResponseAsJson(const protocol::ApiInfo& api, std::int16_t versi
 TEST(ErrorResponse, WorksForEveryVersionOfEveryServedApi) {
   int served = 0;
   for (const protocol::ApiInfo& api : protocol::allApis()) {
-    if (!parseScenario(fmt::format("release {}", api.name), kFaultTable)) continue;
+    if (!parseScenario(formatted("release {}", api.name), kFaultTable)) continue;
     ++served;
     for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
-      SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
+      SCOPED_TRACE(formatted("{} v{}", api.name, version));
       const std::string json = errorResponseAsJson(api, version);
       EXPECT_THAT(json, testing::ContainsRegex("\"(errorCode|partitionErrorCode)\":44"));
       // Each entry must keep its name or index, or the client cannot match it to the request.

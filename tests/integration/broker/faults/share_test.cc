@@ -31,7 +31,7 @@ std::string take(Worker& worker, AcknowledgeType type = AcknowledgeType::Accept)
   std::string taken;
   for (const auto& record : worker.poll(20s)) {
     worker.acknowledge(record, type);
-    taken += fmt::format("{}#{}", record.offset, record.deliveryCount.value());
+    taken += formatted("{}#{}", record.offset, record.deliveryCount.value());
   }
   return taken;
 }
@@ -144,7 +144,7 @@ TEST(ShareFaults, ALastDeliveryHasItsOwnResponse) {
   const Embedded kafka = startQueueWithPartitions(3);
   produceLargeBatches(kafka, 3, 4);
   for (const int limit : {2, 5}) {
-    const std::string group = fmt::format("limit-{}", limit);
+    const std::string group = formatted("limit-{}", limit);
     resetQueue(kafka, group);
     configureGroup(kafka, {{"share.delivery.count.limit", std::to_string(limit)}}, group);
     Worker worker(kafka.clientConfig().set("group.id", group).set("share.acknowledgement.mode", "explicit"));
@@ -328,7 +328,7 @@ TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
   resetQueue(*embedded);
   const int node = cluster().coordinator("g");
   cluster().moveLeader("__share_group_state", 0, node % 3 + 1);
-  cluster().holdRequests("DeleteShareGroupState", {.clientId = fmt::format("node-{}", node)});
+  cluster().holdRequests("DeleteShareGroupState", {.clientId = formatted("node-{}", node)});
   Admin admin(embedded->clientConfig());
   const auto deleted = admin.deleteShareGroups({"g"});
   cluster().awaitHeld("DeleteShareGroupState");

@@ -82,7 +82,7 @@ TEST_F(JsonSerdes, TheCodecNeedsOneLineAndBoundsTheDepth) {
 
 TEST_F(JsonSerdes, TheCodecRefusesANumberThatItsFieldCannotHold) {
   for (const char* number : {"4294967297", "2147483648", "-2147483649", "1.5", "-0.25"}) {
-    EXPECT_FAILS(JsonCodec<std::vector<Point>>::decode(fmt::format(R"([{{"x":300}},{{"x":{}}}])", number)),
+    EXPECT_FAILS(JsonCodec<std::vector<Point>>::decode(formatted(R"([{{"x":300}},{{"x":{}}}])", number)),
                  R"(\$\[1\]\.x: the number does not fit.*SERIALIZATION_FAILED)")
         << number;
   }
@@ -188,7 +188,7 @@ TEST_F(JsonSerdes, SurvivesLongStringsAndCycles) {
   check(R"({"not":{"$ref":"#"}})", "1", "cycle");
   std::string doubling = R"({"$ref":"#/0","20":{})";
   for (int i = 0; i < 20; ++i)
-    doubling += fmt::format(R"(,"{0}":{{"allOf":[{{"$ref":"#/{1}"}},{{"$ref":"#/{1}"}}]}})", i, i + 1);
+    doubling += formatted(R"(,"{0}":{{"allOf":[{{"$ref":"#/{1}"}},{{"$ref":"#/{1}"}}]}})", i, i + 1);
   check(doubling + '}', "1", "too many steps");
 }
 

@@ -97,7 +97,7 @@ TEST_F(ProtobufSerdes, RefusesAnotherMessageOfASchemaThatHasTheExpectedOne) {
 
 TEST_F(ProtobufSerdes, ReadsOnlyAMessageWithItsNameOrAFormerOne) {
   const auto serve = [&](int id, const std::string& text, const std::string& more = "") {
-    responses[fmt::format("GET /schemas/ids/{}", id)] = schema(text, R"(,"schemaType":"PROTOBUF","id":1)" + more);
+    responses[formatted("GET /schemas/ids/{}", id)] = schema(text, R"(,"schemaType":"PROTOBUF","id":1)" + more);
   };
   serve(3, "\xEF\xBB\xBFpackage old;\r\nmessage Row {}\r\nmessage InvoicePage { message Line {} }\r\n");
   const std::string row = framed(3, "\0\n\3tea"s);

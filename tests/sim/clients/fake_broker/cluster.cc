@@ -29,7 +29,7 @@ Cluster::Address& Cluster::addressOf(int broker) const {
 std::string Cluster::bootstrap() const {
   std::string list;
   for (int id = 1; id <= settings_.brokers; ++id)
-    list += fmt::format("{}{}:{}", list.empty() ? "" : ",", hostOf(id), kPort);
+    list += formatted("{}{}:{}", list.empty() ? "" : ",", hostOf(id), kPort);
   return list;
 }
 

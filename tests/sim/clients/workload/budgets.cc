@@ -33,7 +33,7 @@ void SendBudget::hold(SentRecord& sent, bool mayLackRoom) {
   // The producer frees a batch just before it calls the callbacks.
   context_.world.in(Millis(10), [&context = context_, &app = app_, held = held_, limit = limit_] {
     if (*held > limit && context.world.isIdle())
-      context.reportViolation("a producer holds more than buffer.memory", fmt::format("{}: {} bytes", app.name, *held));
+      context.reportViolation("a producer holds more than buffer.memory", formatted("{}: {} bytes", app.name, *held));
   });
 }
 
@@ -46,7 +46,7 @@ void SendBudget::release(const SentRecord& sent) noexcept {
 void checkBatchSize(Context& context, const App& writer, BytesView batch) {
   if (writer.growsBatches() || writer.compresses() || batch.size() <= writer.batchSize()) return;
   if (record::BatchHeader::parse(batch)->count > 1)
-    context.reportViolation("a batch exceeds batch.size", fmt::format("{}: {} bytes", writer.name, batch.size()));
+    context.reportViolation("a batch exceeds batch.size", formatted("{}: {} bytes", writer.name, batch.size()));
 }
 
 /// The consumer may fetch while less than fetch.max.bytes is buffered and one more response is arriving.
@@ -67,7 +67,7 @@ void checkFetchBudget(Context& context, const App& reader, const FetchSession& s
                                          : reader.bytes("max.partition.fetch.bytes");
   if (all != 0 && (maximum > partitionLimit || all > 2 * reader.bytes("fetch.max.bytes")))
     context.reportViolation("a consumer fetches though its buffer is full",
-                            fmt::format("{}: {} bytes, {} of one partition", reader.name, all, maximum));
+                            formatted("{}: {} bytes, {} of one partition", reader.name, all, maximum));
 }
 
 }  // namespace klamm::sim

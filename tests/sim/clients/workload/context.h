@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "sim/clients/fake_broker/cluster.h"
 #include "sim/clients/workload/client_history.h"
 #include "sim/clients/workload/plan.h"
@@ -44,7 +45,7 @@ struct Context {
     const auto taken = std::chrono::duration_cast<Millis>(awake() - begun);
     if (taken > limit + kSlack)
       reportViolation(std::string(what) + " takes longer than its time limit",
-                      fmt::format("{}: {} ms", who, taken.count()));
+                      formatted("{}: {} ms", who, taken.count()));
   }
   /// Allowance on every limit for timers, threads, the network, and the client's wait for a request's final result.
   static constexpr Millis kSlack{150};

@@ -58,7 +58,7 @@ void StartHistory::read(const std::string& member, std::int32_t partition, std::
 void StartHistory::arrive(const std::string& member, std::int32_t partition, std::int64_t offset) {
   const auto report = [&](const char* invariant, std::int64_t expected) {
     context_.reportViolation(invariant,
-                             fmt::format("{}: offset {} of partition {}, not {}", member, offset, partition, expected));
+                             formatted("{}: offset {} of partition {}, not {}", member, offset, partition, expected));
   };
   if (offset < oldEnds_[partition]) report("a new group replays records", oldEnds_[partition]);
 
@@ -99,7 +99,7 @@ void DefaultMember::runOnce() {
     const Millis overdue = std::max(context_.writtenAt, context_.healthyAt) + 2 * context_.plan.groupRecovery();
     if (context_.activeWriters == 0 && world.sinceStart() > overdue && !isDone())
       context_.reportViolation("a group does not read a partition on a healthy cluster",
-                               fmt::format("partition {}", history_.unreadPartition()));
+                               formatted("partition {}", history_.unreadPartition()));
   }
   if (isDone()) return;
 

@@ -1,22 +1,21 @@
 #include "sim/clients/workload/describe.h"
 
-#include <fmt/format.h>
+#include "base/format.h"
 
 namespace klamm::sim {
 
 std::vector<std::string> describe(const Plan& plan) {
-  std::vector<std::string> lines = {fmt::format(
+  std::vector<std::string> lines = {formatted(
       "{} brokers, {} partitions{}{}, threads give way once in {} locks; faults end after {} ms, recovery takes {} "
       "ms",
       plan.brokers, plan.partitions, plan.hasRacks ? ", racks" : "", plan.hasSessions ? "" : ", no fetch sessions",
       plan.yieldOnceIn, plan.faultFreeAt().count(), plan.recovery().count())};
-  if (plan.hasFloods) lines.push_back(fmt::format("floods; max.message.bytes={}", plan.maxMessageBytes));
-  if (plan.maxRequestBytes != SIZE_MAX)
-    lines.push_back(fmt::format("socket.request.max.bytes={}", plan.maxRequestBytes));
+  if (plan.hasFloods) lines.push_back(formatted("floods; max.message.bytes={}", plan.maxMessageBytes));
+  if (plan.maxRequestBytes != SIZE_MAX) lines.push_back(formatted("socket.request.max.bytes={}", plan.maxRequestBytes));
   for (const App& app : plan.apps) {
     std::string& line = lines.emplace_back(app.name);
     for (const auto& [key, option] : app.config) {
-      if (option.value != option.usual) line += fmt::format(" {}={}", key, option.value);
+      if (option.value != option.usual) line += formatted(" {}={}", key, option.value);
     }
   }
   return lines;

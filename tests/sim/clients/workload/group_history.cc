@@ -9,8 +9,8 @@ void GroupHistory::read(const std::string& member, std::int32_t partition, std::
   std::int64_t& reached = partitions_[partition].reached;
   if (isFirst && offset > reached)
     context_.reportViolation("a group skips records",
-                             fmt::format("{}: begins with offset {} of partition {}, the group was at {}", member,
-                                         offset, partition, reached));
+                             formatted("{}: begins with offset {} of partition {}, the group was at {}", member, offset,
+                                       partition, reached));
   reached = std::max(reached, offset + 1);
 }
 
@@ -30,8 +30,8 @@ void GroupHistory::stored(const ObservedCommit& commit) {
   Partition& state = partitions_[commit.partition];
   if (const char* invariant = violationOf(state, commit))
     context_.reportViolation(
-        invariant, fmt::format("{}: offset {} of partition {} after {}; the group has read up to {}", commit.member,
-                               commit.offset, commit.partition, state.last.offset, state.reached));
+        invariant, formatted("{}: offset {} of partition {} after {}; the group has read up to {}", commit.member,
+                             commit.offset, commit.partition, state.last.offset, state.reached));
   state.last = commit;
   state.isLastAbandoned = !commit.connection->isOpen();
 }
@@ -103,7 +103,7 @@ void GroupHistory::checkCommitted(const std::string& group) {
     }
     if (!isExplained) {
       context_.reportViolation("the latest successful commit is not what is stored",
-                               fmt::format("offset {} of partition {}", offset, partition));
+                               formatted("offset {} of partition {}", offset, partition));
       return;
     }
   }

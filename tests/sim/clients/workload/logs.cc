@@ -80,7 +80,7 @@ void checkLog(Context& context, std::size_t partition, const Records& log) {
     const char* invariant = violationOfNext(context.plan, log[offset], last);
     if (invariant == nullptr) continue;
     const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
-    context.reportViolation(invariant, fmt::format("{} at offset {} of partition {}", name, offset, partition));
+    context.reportViolation(invariant, formatted("{} at offset {} of partition {}", name, offset, partition));
     return;
   }
 }
@@ -174,7 +174,7 @@ void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
     const bool isThere = sent.offset >= 0 ? recordAt(logs, sent.partition, sent.offset) == &sent : sent.isInLog;
     if (!isThere && !mayBeLost(context, sent)) {
       context.reportViolation("an acknowledged record is not in the log",
-                              fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
+                              formatted("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
       return;
     }
   }
@@ -197,7 +197,7 @@ void checkReturned(Context& context, const std::vector<Records>& logs) {
     if (returned.sent == nullptr || recordAt(logs, returned.partition, returned.offset) != returned.sent) {
       context.reportViolation(
           "a consumer returned what is not in the log",
-          fmt::format("{}: offset {} of partition {}", returned.app->name, returned.offset, returned.partition));
+          formatted("{}: offset {} of partition {}", returned.app->name, returned.offset, returned.partition));
       return;
     }
   }

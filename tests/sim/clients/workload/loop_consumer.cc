@@ -8,13 +8,10 @@ LoopConsumer::LoopConsumer(Context& context, const App& app, const Config& confi
     : context_(context), consumer_(makeBackend(app, config)) {}
 
 std::unique_ptr<detail::ConsumerBackend> LoopConsumer::makeBackend(const App& app, const Config& config) {
-  Error error;
-  auto backend = detail::makeConsumerBackend(config, error);
-  throwIfError(std::move(error));
+  auto backend = valueOrThrow(detail::makeConsumerBackend(config));
   if (!app.runsOnEventLoop()) return backend;
   context_.world.trace().logEvent("{} runs on an event loop", app.name);
-  int descriptor = -1;
-  throwIfError(backend->readyDescriptor(descriptor));
+  throwIfError(backend->readyDescriptor());
   ready_ = std::static_pointer_cast<const ReadySignal>(backend->lifetime().lock());  // see NetworkConsumer::lifetime()
   return backend;
 }

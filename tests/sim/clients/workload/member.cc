@@ -11,7 +11,7 @@ namespace {
 std::string listOf(const TopicPartitions& partitions) {
   std::string list;
   for (const TopicPartition& topicPartition : partitions)
-    list += fmt::format("{}{}", list.empty() ? "" : ", ", topicPartition.partition);
+    list += formatted("{}{}", list.empty() ? "" : ", ", topicPartition.partition);
   return list.empty() ? "none" : list;
 }
 
@@ -80,7 +80,7 @@ void Member::pollLoop(Consumer& consumer, Wakeups& wakeups) {
     if (isLast && context_.world.sinceStart() > context_.writtenAt + context_.plan.groupRecovery() &&
         unreadPartition() >= 0) {
       context_.reportViolation("a group does not read a partition on a healthy cluster",
-                               fmt::format("partition {}", unreadPartition()));
+                               formatted("partition {}", unreadPartition()));
       return;
     }
     if (isLast) continue;
@@ -131,7 +131,7 @@ bool Member::leavesLoop(std::uint64_t oneIn) {
 
 void Member::take(const ConsumerRecord<std::string, std::string>& record) {
   const auto where = [&] {
-    return fmt::format("{}: offset {} of partition {}", app_.name, record.offset, record.partition);
+    return formatted("{}: offset {} of partition {}", app_.name, record.offset, record.partition);
   };
   if (mustLose_) {
     context_.reportViolation("a member returns records though it was silent for too long", where());

@@ -38,7 +38,7 @@ class FrozenBrokerMonitor : public std::enable_shared_from_this<FrozenBrokerMoni
     const auto waited = std::chrono::duration_cast<Millis>(context_.world.now() - since->second);
     if (waited > limit + Context::kSlack)
       context_.reportViolation("a client waits twice for a frozen broker",
-                               fmt::format("{}: {} ms", app.name, waited.count()));
+                               formatted("{}: {} ms", app.name, waited.count()));
   }
 
  private:

@@ -65,7 +65,7 @@ void ProcessingHistory::checkOrder(Position position) {
     --at;
     if (log[at].lane != lane) continue;
     if (!isFinished(log[at].origin))
-      context_.reportViolation("a record passes an earlier one of its key", fmt::format("offset {}", position.second));
+      context_.reportViolation("a record passes an earlier one of its key", formatted("offset {}", position.second));
     return;
   }
 }
@@ -76,7 +76,7 @@ void ProcessingHistory::checkCommit(const ObservedCommit& commit) {
   for (std::int64_t& checked = committed_[partition]; checked < commit.offset; ++checked) {
     const Position origin = logs_[partition].at(static_cast<std::size_t>(checked)).origin;
     if (!isFinished(origin) && (partition.topic == kRetryTopic || !retried_.contains(origin)))
-      context_.reportViolation("a commit passes unfinished work", fmt::format("{}@{}", partition.toString(), checked));
+      context_.reportViolation("a commit passes unfinished work", formatted("{}@{}", partition.toString(), checked));
   }
 }
 

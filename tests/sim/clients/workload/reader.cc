@@ -48,10 +48,10 @@ void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
   if (record.offset != next && !context_.plan.has(FaultKind::Recreate))
     context_.reportViolation(
         "a consumer skips or repeats records",
-        fmt::format("{}: offset {} of partition {} instead of {}", app_.name, record.offset, record.partition, next));
+        formatted("{}: offset {} of partition {} instead of {}", app_.name, record.offset, record.partition, next));
   if (paused_.contains(record.partition))
     context_.reportViolation("a consumer returns records of a paused partition",
-                             fmt::format("{}: partition {}", app_.name, record.partition));
+                             formatted("{}: partition {}", app_.name, record.partition));
   next = record.offset + 1;
   std::int64_t& furthest = context_.history.furthest[app_.name][record.partition];
   furthest = std::max(furthest, next);
@@ -97,8 +97,8 @@ void Reader::reportLag() {
   const auto& log =
       *context_.cluster.image().topic(Context::kTopic)->partitions[static_cast<std::size_t>(partition)].log;
   context_.reportViolation("a partition is not read on a healthy cluster",
-                           fmt::format("{}: partition {} from offset {}, its high watermark is {}", app_.name,
-                                       partition, next_[partition], log.highWatermark()));
+                           formatted("{}: partition {} from offset {}, its high watermark is {}", app_.name, partition,
+                                     next_[partition], log.highWatermark()));
 }
 
 std::int32_t Reader::unreadPartition() const {

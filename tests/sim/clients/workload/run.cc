@@ -56,7 +56,7 @@ void startApps(Context& context, GroupHistory& group, ProcessingHistory& process
       try {
         runApp(context, group, processing, starts, app);
       } catch (const std::exception& error) {
-        context.reportViolation("an unexpected exception", fmt::format("{}: {}", app.name, error.what()));
+        context.reportViolation("an unexpected exception", formatted("{}: {}", app.name, error.what()));
       }
     });
   }

@@ -181,7 +181,7 @@ void SendingThread::flush(Millis limit) {
   });
   if (!open_.empty() && *open_.begin() <= last)
     context_.reportViolation("flush() returns before a record has its result",
-                             fmt::format("{}:{}", name_, *open_.begin()));
+                             formatted("{}:{}", name_, *open_.begin()));
 }
 
 // ---- results --------------------------------------------------------------------------------------------------------

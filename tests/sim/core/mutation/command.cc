@@ -1,7 +1,5 @@
 #include "sim/core/mutation/command.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <fstream>
 #include <map>
@@ -9,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "sim/core/command_line.h"
 #include "sim/core/mutation/mutant.h"
 #include "sim/core/mutation/search.h"
@@ -50,11 +49,11 @@ Recorded readRecorded(const std::string& file) {
 void write(const Recorded& recorded, const std::string& file) {
   std::ofstream out(file);
   for (const auto& [name, found] : recorded)
-    out << fmt::format("{} {} {} {}\n", name, found.workload, found.seed, found.violation);
+    out << formatted("{} {} {} {}\n", name, found.workload, found.seed, found.violation);
 }
 
 void printFound(int mutant, const Found& found) {
-  printLine(fmt::format("{:<26} {:<22} {:>10}  {}", nameOf(mutant), found.workload, found.seed, found.violation));
+  printLine(formatted("{:<26} {:<22} {:>10}  {}", nameOf(mutant), found.workload, found.seed, found.violation));
 }
 
 /// Removes the mutants that their recorded seeds still find. Returns false if a mutant has no recorded seed.
@@ -65,7 +64,7 @@ bool replay(const Recorded& recorded, const Workloads& workloads, std::set<int>&
     const WeightedWorkload* workload =
         before == recorded.end() ? nullptr : findWorkload(workloads, before->second.workload);
     if (workload == nullptr) {
-      printLine(fmt::format("{:<26}   NO SEED  find one with --missing --record", nameOf(mutant)));
+      printLine(formatted("{:<26}   NO SEED  find one with --missing --record", nameOf(mutant)));
       isComplete = false;
       return true;
     }
@@ -115,9 +114,9 @@ int runMutantsCommand(int argc, char** argv, const std::string& name, const std:
   };
   const auto missed = search.mutants.empty() ? std::map<int, std::uint64_t>() : searchMutants(search);
   for (const auto& [mutant, seeds] : missed)
-    printLine(fmt::format("{:<26} NOT FOUND  {} seeds reached it: {}\n    to search again: ./dev stress {} --only {}",
-                          nameOf(mutant), seeds, kMutants[static_cast<std::size_t>(mutant) - 1].description, name,
-                          nameOf(mutant)));
+    printLine(formatted("{:<26} NOT FOUND  {} seeds reached it: {}\n    to search again: ./dev stress {} --only {}",
+                        nameOf(mutant), seeds, kMutants[static_cast<std::size_t>(mutant) - 1].description, name,
+                        nameOf(mutant)));
   return missed.empty() && isComplete ? 0 : 1;
 }
 

@@ -2,4 +2,4 @@ module klamm.dev/tests/support/peers/franz_sr
 
 go 1.27.0
 
-require github.com/twmb/franz-go/pkg/sr v1.9.0
+require github.com/twmb/franz-go/pkg/sr v1.10.1

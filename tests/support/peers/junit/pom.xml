@@ -10,9 +10,7 @@
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>KAFKA_VERSION</version></dependency>
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-console-standalone</artifactId><version>6.1.3</version></dependency>
   </dependencies>
-  <build><plugins><plugin>  <!-- The default of Debian's Maven ignores the release. -->
-    <artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version>
-  </plugin><plugin>
+  <build><plugins><plugin>
     <artifactId>maven-surefire-plugin</artifactId><version>${surefire}</version>
     <dependencies>  <!-- Surefire does not recognize JUnit in the standalone jar, and would run no test. -->
       <dependency><groupId>org.apache.maven.surefire</groupId><artifactId>surefire-junit-platform</artifactId><version>${surefire}</version></dependency>

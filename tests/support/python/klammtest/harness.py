@@ -25,7 +25,7 @@ def need(*programs):
         return
     if os.environ.get("CI"):
         raise RuntimeError(f"CI must have {missing}")
-    print(f"SKIPPED: {missing} not found; ./dev test all installs what the tests need", file=sys.stderr)
+    print(f"SKIPPED: {missing} not found; ./dev test all installs it, or names the version to install", file=sys.stderr)
     raise unittest.SkipTest(f"{missing} not found")
 
 

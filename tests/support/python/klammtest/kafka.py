@@ -179,7 +179,7 @@ def java_tool(name, *args, **options):
 
 def need_java():
     if shutil.which("java") is None:
-        skip("java not found; ./dev test all installs it")
+        skip("java not found")
 
 
 class KafkaCluster(Cluster):

@@ -12,36 +12,34 @@ import urllib.request
 import zlib
 from unittest import mock
 
-from . import kafka
+from . import kafka, languages
 from .run import PEERS, ROOT
 
 SOURCES = ROOT / "tests" / "support" / "peers"
-CONFLUENT = "confluent-kafka==2.16.2"
-# fastavro 1.16 refuses a fixed type of size 0, which Java allows and conformance.differential.avro covers.
-SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0 jsonschema-rs==0.68.0"
-# Python 3.11 needs an older NumPy.
-SERDES = "fastavro==1.16.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy<=2.6.0 confluent-kafka[avro]"
-SERDES_TYPES = "fastavro==1.16.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4"  # for mypy
+CONFLUENT = "confluent-kafka==2.17.0"
+# Since 1.15, fastavro refuses a fixed type of size 0, which Java allows and conformance.differential.avro covers.
+SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.17.0 fastavro==1.14.0 jsonschema-rs==0.68.0"
+SERDES = "fastavro==1.17.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy==2.6.0 confluent-kafka[avro]"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 # The instrumentation allows only this version of the SDK.
 OTEL_PYTHON = "pytest==9.2.0 opentelemetry-sdk==1.45.1 opentelemetry-instrumentation-confluent-kafka==0.66b1"
-# conda-forge's later builds need a newer libstdc++ than Debian 12 has.
 OTEL_CPP = {
-    "libopentelemetry-cpp-headers-1.21.0-ha770c72_0": (
-        "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17"
+    "libopentelemetry-cpp-headers-1.27.0-ha770c72_1": (
+        "31349543e3c59c64f17e24494939a22b0e1d611bdb19d98d115775dba423cbf7"
     ),
-    "libopentelemetry-cpp-1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
+    "libopentelemetry-cpp-1.27.0-h3133023_1": "8f9281133322e9eb0bd4a5b11330db1c14f3b40c409639dd3805251151ca52e2",
 }
 CONAN = "conan==2.36.0"
 VCPKG = {
     "vcpkg-2023.04.15-ha770c72_2": "241bc06eb7d9cbf208eff1ac4c3f126b8c6f5081c11e15c5f64b63ccb281cf5f",
     "vcpkg-tool-2023.03.14-hcb278e6_0": "540afa9a6b8fa09937828a53d4b977b79ce6e2d24483d32236392a74bdc5ac28",
 }
-PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0 uvloop==0.24.0 gevent==26.9.0"
+PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 uvloop==0.24.0 gevent==26.9.0"
 CLOCKS = "freezegun==1.5.5 time-machine==3.6.0"
 PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
-FASTAPI = "fastapi==0.171.0 starlette==1.11.2 pydantic==2.14.4 uvicorn==0.59.1 httpx2==2.19.0 fastavro==1.16.0"
+FASTAPI = "fastapi==0.172.0 starlette==1.11.2 pydantic==2.14.4 uvicorn==0.59.1 httpx2==2.19.1 fastavro==1.17.0"
+MATPLOTLIB = "matplotlib==3.11.2"
 PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.20.0"
@@ -50,8 +48,13 @@ VITEST = "vitest@5.1.2 vite@8.4.6"
 # Versions of the formatters differ in their output, so Debian's would not do on both releases.
 CLANG_FORMAT = "clang-format==23.1.8"
 BLACK = "black==26.12.0"
-# Go's official toolchain module, used if the installed Go is too old for franz-go.
-GO_TOOLCHAIN = "golang.org/toolchain@v0.0.1-go1.27.5.linux-amd64"
+FLAKE8 = "flake8==7.5.0"  # Debian's runs on a Python that cannot parse our code
+MYPY = "mypy==2.5.0"
+# What the checked sources import.
+TYPED = (
+    "fastavro==1.17.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4 pytest==9.2.0 "
+    "opentelemetry-instrumentation==0.67b2"
+)
 
 
 def run(*command, **options):
@@ -95,6 +98,11 @@ def aiokafka():
     return install("aiokafka", AIOKAFKA) / "python3"
 
 
+def plots():
+    """Returns a Python that has matplotlib."""
+    return install("plots", MATPLOTLIB) / "python3"
+
+
 def kafka_python():
     """Returns a Python that has kafka-python."""
     return install("kafka-python", KAFKA_PYTHON) / "python3"
@@ -107,7 +115,7 @@ def pytest():
 
 def otel_python():
     """Returns a Python that has OpenTelemetry's SDK, pytest, and confluent-kafka with its instrumentation."""
-    return install("otel-python", f"{OTEL_PYTHON} {CONFLUENT} {SERDES_TYPES}") / "python3"
+    return install("otel-python", f"{OTEL_PYTHON} {CONFLUENT}") / "python3"
 
 
 def packers():
@@ -189,7 +197,7 @@ def compile_java(name, directory, *libraries):
 
     def build(folder):
         class_path = ":".join(map(str, [kafka.jars() / "*", *libraries]))
-        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", class_path, "-d", folder, *sources)
+        run("javac", "-J-XX:TieredStopAtLevel=1", "-cp", class_path, "-d", folder, *sources)
 
     return [*libraries, fetch_once(name, f"the Java peers ({digest:08x})", build)]
 
@@ -295,35 +303,22 @@ def black():
     return install("black", BLACK) / "black"
 
 
-def formatters():
-    return clang_format(), black()
+def flake8():
+    return install("flake8", FLAKE8) / "flake8"
 
 
-def go_command():
-    """Returns a go command that can compile franz-go, and its environment."""
-    environment = {**os.environ, "GOFLAGS": "-mod=mod", "GOTOOLCHAIN": "auto", "CGO_ENABLED": "0"}
-    version = subprocess.run(["go", "version"], check=True, capture_output=True, text=True).stdout
-    major, minor = map(int, re.search(r"go(\d+)\.(\d+)", version).groups())
-    if (major, minor) >= (1, 21):
-        return "go", environment  # fetches a newer toolchain by itself when it has to
+def mypy():
+    return install("mypy", f"{MYPY} {TYPED}") / "mypy"
 
-    def fetch(home):
-        download = subprocess.run(
-            ["go", "mod", "download", "-json", GO_TOOLCHAIN],
-            check=True,
-            capture_output=True,
-            text=True,
-            env={**environment, "GONOSUMDB": "golang.org/toolchain", "GOFLAGS": ""},
-            cwd=PEERS,
-        ).stdout
-        source = re.search(r'"Dir": "([^"]+)"', download).group(1)
-        shutil.copytree(source, home, dirs_exist_ok=True)
-        run("chmod", "-R", "u+w", home)
-        for program in [*home.glob("bin/*"), *home.glob("pkg/tool/*/*")]:
-            program.chmod(0o755)
 
-    home = fetch_once("go", GO_TOOLCHAIN, fetch)
-    return str(home / "bin" / "go"), {**environment, "GOTOOLCHAIN": "local", "GOROOT": str(home)}
+def linters():
+    return clang_format(), black(), flake8(), mypy()
+
+
+def go_build(*arguments: object, module: str, **variables: str) -> None:
+    """Runs `go build` in a module of the peers, with these environment variables."""
+    environment = {**os.environ, "CGO_ENABLED": "0", **variables}
+    run("go", "build", "-buildvcs=false", *arguments, cwd=SOURCES / module, env=environment)
 
 
 def go_program(name, **variables):
@@ -332,8 +327,7 @@ def go_program(name, **variables):
     newest = max(path.stat().st_mtime for path in (SOURCES / name).iterdir())
     if not program.exists() or program.stat().st_mtime <= newest:
         print(f"peers: building the Go peer {name}", file=sys.stderr)
-        go, environment = go_command()
-        run(go, "build", "-buildvcs=false", "-o", program, ".", cwd=SOURCES / name, env={**environment, **variables})
+        go_build("-o", program, ".", module=name, **variables)
     return program
 
 
@@ -345,8 +339,7 @@ def franz_program(source):
     """Builds one Go file with the modules of the peer franz. Returns the program."""
 
     def build(folder):
-        go, environment = go_command()
-        run(go, "build", "-buildvcs=false", "-o", folder, source, cwd=SOURCES / "franz", env=environment)
+        go_build("-o", folder, source, module="franz")
 
     digest = zlib.crc32(source.read_bytes() + (SOURCES / "franz" / "go.mod").read_bytes())
     return fetch_once(f"{source.stem}-go", f"{source.name} ({digest:08x})", build) / source.stem
@@ -400,7 +393,7 @@ def vcpkg():
 
 
 def boost():
-    """Unpacks Debian's newest Boost headers. Installing them on Debian 12 would remove Boost 1.74 and matplotlib."""
+    """Unpacks Debian's newest Boost headers. Installing them on Debian 12 would remove Boost 1.74."""
 
     def fetch(folder):
         search = ["apt-cache", "search", "--names-only", r"^libboost1\.[0-9]+-dev$"]
@@ -421,38 +414,39 @@ def header_archives():
     run("cmake", f"-DKLAMM_ARCHIVE_DIR={PEERS / 'headers'}", "-P", script)
 
 
-FETCHERS = {
+JAVA_PEERS = {
     "kafka": apache_kafka,
     "olderkafka": older_kafka,
-    "confluent": confluent,
-    "schemas": schemas,
     "avro": avro,
-    "confluentgo": confluent_go,
-    "aiokafka": aiokafka,
-    "kafkapython": kafka_python,
-    "pytest": pytest,
-    "fastapi": fastapi,
-    "packers": packers,
-    "franz": franz,
-    "franzsr": franz_sr,
     "streams": java_peers,
     "spring": spring,
     "junit": junit,
-    "kafkajs": kafkajs,
-    "vitest": vitest,
-    "platformatic": platformatic,
-    "oidc": oidc,
+    "oteljava": otel_java,
+}
+GO_PEERS = {"confluentgo": confluent_go, "franz": franz, "franzsr": franz_sr, "kotel": kotel}
+NODE_PEERS = {"kafkajs": kafkajs, "vitest": vitest, "platformatic": platformatic, "oidc": oidc}
+USERS_OF = {languages.JAVA: JAVA_PEERS, languages.MAVEN: JAVA_PEERS, languages.GO: GO_PEERS, languages.NODE: NODE_PEERS}
+FETCHERS = {
+    **JAVA_PEERS,
+    **GO_PEERS,
+    **NODE_PEERS,
+    "confluent": confluent,
+    "schemas": schemas,
+    "aiokafka": aiokafka,
+    "kafkapython": kafka_python,
+    "pytest": pytest,
+    "plots": plots,
+    "fastapi": fastapi,
+    "packers": packers,
     "chromium": playwright,
     "sphinx": sphinx,
     "otelcpp": otel_cpp,
-    "oteljava": otel_java,
     "otelpython": otel_python,
-    "kotel": kotel,
     "boost": boost,
     "conan": conan,
     "vcpkg": vcpkg,
     "headers": header_archives,
-    "linters": formatters,
+    "linters": linters,
 }
 
 
@@ -460,6 +454,7 @@ def main():
     parser = argparse.ArgumentParser("python3 -m klammtest.peers", description=__doc__)
     parser.add_argument("names", nargs="+", choices=FETCHERS, metavar="NAME", help=", ".join(FETCHERS))
     names = parser.parse_args().names
+    languages.require(*(tool for tool, users in USERS_OF.items() if users.keys() & names))
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # lets apache_kafka() stop its broker
     PEERS.mkdir(parents=True, exist_ok=True)
     for name in names:

@@ -196,10 +196,10 @@ class Wire:
         partitions = self.metadata(topic)[1][topic]
         return bool(partitions) and all(leader >= 0 for _, leader, _, _ in partitions)
 
-    def list_offsets(self, topic, partitions):
-        """Returns (error, end offset) for each partition."""
-        latest = [dict(partitionIndex=partition, timestamp=-1) for partition in range(partitions)]
-        response = self.call("ListOffsets", 1, replicaId=-1, topics=[dict(name=topic, partitions=latest)])
+    def list_offsets(self, topic, partitions, timestamp=-1):
+        """Returns (error, offset) for each partition. The timestamp -1 asks for the end, and -2 for the start."""
+        wanted = [dict(partitionIndex=partition, timestamp=timestamp) for partition in range(partitions)]
+        response = self.call("ListOffsets", 1, replicaId=-1, topics=[dict(name=topic, partitions=wanted)])
         return [(partition["errorCode"], partition["offset"]) for partition in response["topics"][0]["partitions"]]
 
     def end_offsets(self, topic, partitions):

@@ -1,7 +1,7 @@
 #pragma once
 // A schema registry inside this process, for development and tests. Link klamm::registry.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/config.h>
 #include <klamm/detail/export.h>

@@ -64,8 +64,8 @@ ErrorCode validateSync(const ClassicGroup& group, const protocol::SyncGroupReque
 /// Returns text such as "member m joins (<the client's reason>)".
 std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t maxBytes, const std::string& memberId,
                        std::string_view action) {
-  return fmt::format("member {} {} ({})", printable(memberId, maxBytes), action,
-                     printable(request.reason.value_or("no reason given"), maxBytes));
+  return formatted("member {} {} ({})", printable(memberId, maxBytes), action,
+                   printable(request.reason.value_or("no reason given"), maxBytes));
 }
 
 /// Builds the response that ends a member's join phase. Only the leader gets the member list.
@@ -614,7 +614,7 @@ void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memb
   const bool wasMember = it != group.members().end();
   log_.info("group {}: removing member {}: its session timed out", forLog(group.groupId()), forLog(memberId));
   removeMember(group, memberId, result);
-  continueAfterLeave(group, wasMember, fmt::format("member {} failed", forLog(memberId)), now, result);
+  continueAfterLeave(group, wasMember, formatted("member {} failed", forLog(memberId)), now, result);
 }
 
 void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,

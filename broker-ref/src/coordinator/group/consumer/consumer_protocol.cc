@@ -20,9 +20,8 @@
 
 #include "coordinator/group/consumer/consumer_protocol.h"
 
-#include <fmt/ranges.h>
-
 #include "base/check.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "coordinator/group/consumer/migration.h"
 
@@ -89,8 +88,8 @@ Status checkEpoch(const CurrentAssignment& current, const ConsumerGroupHeartbeat
       return {};
   }
   return fail(ErrorCode::FencedMemberEpoch,
-              fmt::format("The member's epoch is {}, not {}. It must give up its partitions and rejoin.", current.epoch,
-                          request.memberEpoch));
+              formatted("The member's epoch is {}, not {}. It must give up its partitions and rejoin.", current.epoch,
+                        request.memberEpoch));
 }
 
 /// A request leaves out the fields that have not changed.
@@ -158,12 +157,11 @@ Status validateHeartbeat(const ConsumerHeartbeat& call, const GroupConfig& confi
   // The lists are processed on the loop, so one huge request would delay all other clients.
   if (entriesOf(request) > config.maxHeartbeatEntries) {
     return fail(ErrorCode::InvalidRequest,
-                fmt::format("The request names more than {} topics and partitions.", config.maxHeartbeatEntries));
+                formatted("The request names more than {} topics and partitions.", config.maxHeartbeatEntries));
   }
   if (!request.serverAssignor || image::contains(config.assignors, *request.serverAssignor)) return {};
-  return fail(ErrorCode::UnsupportedAssignor,
-              fmt::format("ServerAssignor {} is not supported. Supported assignors: {}.", *request.serverAssignor,
-                          fmt::join(config.assignors, ", ")));
+  return fail(ErrorCode::UnsupportedAssignor, formatted("ServerAssignor {} is not supported. Supported assignors: {}.",
+                                                        *request.serverAssignor, joinedWith(config.assignors, ", ")));
 }
 
 void ConsumerHeartbeat::reject(const Error& error, GroupResult& result) {
@@ -194,7 +192,7 @@ void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call,
   const ClassicGroup* classic = findGroup<ClassicGroup>(groups_, groupId);
   if (epoch != 0 || findGroup<ShareGroup>(groups_, groupId) != nullptr) {
     const std::string_view reason = groups_.contains(groupId) ? "is not a consumer group" : "not found";
-    call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), result);
+    call->reject(Error(ErrorCode::GroupIdNotFound, formatted("Group {} {}.", groupId, reason)), result);
     return;
   }
   if (classic != nullptr) {
@@ -214,7 +212,7 @@ void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call,
 Status ConsumerProtocol::checkCapacity(std::size_t members) const {
   if (members < static_cast<std::size_t>(config_.consumerMaxSize)) return {};
   return fail(ErrorCode::GroupMaxSizeReached,
-              fmt::format("The group is full: group.consumer.max.size is {}.", config_.consumerMaxSize));
+              formatted("The group is full: group.consumer.max.size is {}.", config_.consumerMaxSize));
 }
 
 /// Limits the topic names of a member and of the group. They are processed on the loop, where too many would delay all
@@ -223,14 +221,14 @@ Status ConsumerProtocol::checkSubscription(const ConsumerGroup& group, const Con
                                            const std::vector<std::string>& topics) const {
   if (topics.size() > config_.maxMemberTopics) {
     return fail(ErrorCode::GroupMaxSizeReached,
-                fmt::format("A member may name at most {} topics.", config_.maxMemberTopics));
+                formatted("A member may name at most {} topics.", config_.maxMemberTopics));
   }
   // The group's limit applies only to a new member or a longer list. Otherwise a member that only repeats its
   // subscription would be rejected when the group is at the limit.
   const bool grows = member == nullptr || topics.size() > member->metadata.topics.list().size();
   if (!grows || group.subscribedNames() + topics.size() <= config_.maxGroupTopics) return {};
   return fail(ErrorCode::GroupMaxSizeReached,
-              fmt::format("The group's different subscriptions may name at most {} topics.", config_.maxGroupTopics));
+              formatted("The group's different subscriptions may name at most {} topics.", config_.maxGroupTopics));
 }
 
 Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const {
@@ -252,7 +250,7 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
     // A join may take over an instance id only after its holder has left with epoch -2. Otherwise two processes would
     // read the same partitions. A classic static member never announces that it leaves, so it is replaced at once.
     return fail(ErrorCode::UnreleasedInstanceId,
-                fmt::format("Member {} still uses instance id {}.", instance->id, *request.instanceId));
+                formatted("Member {} still uses instance id {}.", instance->id, *request.instanceId));
   }
 
   if (request.subscribedTopicNames) KLAMM_TRY(checkSubscription(group, member, *request.subscribedTopicNames));

@@ -1,7 +1,6 @@
 #include "coordinator/group/consumer/migration.h"
 
-#include <fmt/format.h>
-
+#include "base/format.h"
 #include "protocol/records/consumer_protocol_assignment.h"
 #include "protocol/stored_record.h"
 
@@ -115,9 +114,9 @@ MemberSettings classicSettingsOf(const MemberMetadata& metadata) {
           .protocols = metadata.classic->protocols};
 }
 
-tl::unexpected<Error> cannotUpgrade(const ClassicGroup& group, std::string_view reason) {
+std::unexpected<Error> cannotUpgrade(const ClassicGroup& group, std::string_view reason) {
   return fail(ErrorCode::GroupIdNotFound,
-              fmt::format("Cannot upgrade classic group {} to a consumer group: {}.", group.groupId(), reason));
+              formatted("Cannot upgrade classic group {} to a consumer group: {}.", group.groupId(), reason));
 }
 
 Result<std::vector<CoordinatorRecord>> upgradeRecords(const ClassicGroup& group, const image::ClusterImage& image) {

@@ -29,7 +29,7 @@ void applyClassicJoin(MemberMetadata& metadata, MemberSettings settings,
 [[nodiscard]] MemberSettings classicSettingsOf(const MemberMetadata& metadata);
 
 /// Returns the error for a heartbeat that cannot convert the group.
-[[nodiscard]] tl::unexpected<Error> cannotUpgrade(const ClassicGroup& group, std::string_view reason);
+[[nodiscard]] std::unexpected<Error> cannotUpgrade(const ClassicGroup& group, std::string_view reason);
 /// Returns the classic group's tombstone, and the records of the consumer group that replaces it.
 [[nodiscard]] Result<std::vector<CoordinatorRecord>> upgradeRecords(const ClassicGroup& group,
                                                                     const image::ClusterImage& image);

@@ -1,7 +1,8 @@
 #include "coordinator/group/consumer/regex_resolver.h"
 
-#include <fmt/format.h>
 #include <re2/re2.h>
+
+#include "base/format.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -24,18 +25,18 @@ RE2::Options patternOptions() {
 
 Status checkPattern(const std::string& pattern) {
   if (pattern.size() > kMaxPatternBytes)
-    return fail(ErrorCode::InvalidRegularExpression, fmt::format("The pattern exceeds {} bytes.", kMaxPatternBytes));
+    return fail(ErrorCode::InvalidRegularExpression, formatted("The pattern exceeds {} bytes.", kMaxPatternBytes));
   int classes = 0;
   for (std::size_t at = 1; at < pattern.size(); ++at)
     if (pattern[at - 1] == '\\' && (pattern[at] == 'p' || pattern[at] == 'P')) ++classes;
   if (classes > kMaxUnicodeClasses) {
     return fail(ErrorCode::InvalidRegularExpression,
-                fmt::format("The pattern has more than {} Unicode classes.", kMaxUnicodeClasses));
+                formatted("The pattern has more than {} Unicode classes.", kMaxUnicodeClasses));
   }
   const RE2 compiled(pattern, patternOptions());
   if (compiled.ok()) return {};
   return fail(ErrorCode::InvalidRegularExpression,
-              fmt::format("`{}` is not a valid RE2 pattern: {}.", pattern, compiled.error()));
+              formatted("`{}` is not a valid RE2 pattern: {}.", pattern, compiled.error()));
 }
 
 }  // namespace

@@ -1,9 +1,8 @@
 #include "coordinator/group/state/classic_group.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "base/format.h"
 #include "coordinator/group/state/subscription.h"
 
 namespace klamm::broker::coordinator {
@@ -11,8 +10,8 @@ namespace {
 
 /// Formats a UUID as Java does: 8-4-4-4-12 hexadecimal digits.
 std::string hyphenated(const Uuid& id) {
-  return fmt::format("{:08x}-{:04x}-{:04x}-{:04x}-{:012x}", id.high >> 32, (id.high >> 16) & 0xFFFF, id.high & 0xFFFF,
-                     id.low >> 48, id.low & 0xFFFF'FFFF'FFFF);
+  return formatted("{:08x}-{:04x}-{:04x}-{:04x}-{:012x}", id.high >> 32, (id.high >> 16) & 0xFFFF, id.high & 0xFFFF,
+                   id.low >> 48, id.low & 0xFFFF'FFFF'FFFF);
 }
 
 std::optional<std::string> noneIfEmpty(const std::string& text) {

@@ -1,8 +1,7 @@
 #include "coordinator/group/state/consumer_group.h"
 
-#include <fmt/format.h>
-
 #include "base/check.h"
+#include "base/format.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -183,12 +182,12 @@ Result<const ConsumerMember*> ConsumerGroup::identify(const std::string& memberI
   const ConsumerMember* found = instanceId ? staticMember(instanceId) : member(memberId);
   if (found == nullptr) {
     return fail(ErrorCode::UnknownMemberId,
-                fmt::format("Group {} has no {} {}.", groupId(), instanceId ? "instance" : "member",
-                            instanceId.value_or(memberId)));
+                formatted("Group {} has no {} {}.", groupId(), instanceId ? "instance" : "member",
+                          instanceId.value_or(memberId)));
   }
   if (found->id == memberId) return found;
   return fail(ErrorCode::FencedInstanceId,
-              fmt::format("Instance id {} now belongs to member {}.", *instanceId, found->id));
+              formatted("Instance id {} now belongs to member {}.", *instanceId, found->id));
 }
 
 bool ConsumerGroup::allClassicMembersSupport(const std::string& protocolName) const {

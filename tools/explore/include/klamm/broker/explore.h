@@ -1,7 +1,7 @@
 #pragma once
 // Runs a test once for each fault at each write or commit. docs/guide/explore.md explains the faults and the report.
 
-#include <klamm/detail/cxx20.h>
+#include <klamm/detail/cxx23.h>
 
 #include <klamm/broker/embedded.h>
 
