@@ -16,12 +16,17 @@ Config Cluster::config(ClientKind kind) const { return configWithTimeout(propert
 
 std::optional<FoundTopic> Cluster::findTopic() {
   try {
-    const TopicDescription found = admin_.describeTopics({topic_}, {.timeout = timeout_}).values.at(topic_).get();
-    return FoundTopic{topicIdentity(found.topicId), static_cast<std::int32_t>(found.partitions.size()),
-                      static_cast<std::int16_t>(found.partitions.at(0).replicas.size())};
+    return foundTopic(admin_.describeTopics({topic_}, {.timeout = timeout_}).values.at(topic_).get());
   } catch (const UnknownTopicOrPartitionException&) {
     return std::nullopt;
   }
+}
+
+FoundTopic Cluster::awaitTopic() { return foundTopic(tools::awaitTopic(admin_, topic_, timeout_)); }
+
+FoundTopic Cluster::foundTopic(const TopicDescription& found) {
+  return {topicIdentity(found.topicId), static_cast<std::int32_t>(found.partitions.size()),
+          static_cast<std::int16_t>(found.partitions.at(0).replicas.size())};
 }
 
 std::string Cluster::topicIdentity(const std::string& topicId) {

@@ -29,6 +29,8 @@ class Cluster {
 
   /// Returns nullopt if the topic does not exist.
   [[nodiscard]] std::optional<FoundTopic> findTopic();
+  /// For a topic that has just been created.
+  [[nodiscard]] FoundTopic awaitTopic();
   /// Returns ". Did you mean orders?", or an empty string.
   [[nodiscard]] const std::string& suggestion() const { return suggestion_; }
   [[nodiscard]] std::string topicIdentity(const std::string& topicId);
@@ -44,6 +46,8 @@ class Cluster {
                                        const Offsets& to, const OnRecord& onRecord) const;
 
  private:
+  [[nodiscard]] FoundTopic foundTopic(const TopicDescription& found);
+
   PropertyMap properties_;
   std::string topic_;
   Millis timeout_;

@@ -146,8 +146,12 @@ PreparedTopic checkTarget(Cluster& cluster, const FoundTopic& found, const Conte
 }  // namespace
 
 PreparedTopic prepareTopic(Cluster& cluster, const Contents& source, const TargetOptions& options) {
-  const auto found = cluster.findTopic();
-  return found ? checkTarget(cluster, *found, source, options) : createTarget(cluster, source, options);
+  if (const auto found = cluster.findTopic()) return checkTarget(cluster, *found, source, options);
+  try {
+    return createTarget(cluster, source, options);
+  } catch (const TopicExistsException&) {  // a slow request was sent twice, or somebody else was faster
+    return checkTarget(cluster, cluster.awaitTopic(), source, options);
+  }
 }
 
 }  // namespace klamm::tools::copy

@@ -47,7 +47,12 @@ void SendTopic::letBrokerCreate() {
 }
 
 void SendTopic::create(std::int32_t partitions) {
-  admin_->createTopics({{name_, partitions}}, {.timeout = timeout_}).all.get();
+  try {
+    admin_->createTopics({{name_, partitions}}, {.timeout = timeout_}).all.get();
+  } catch (const TopicExistsException&) {  // a slow request was sent twice, or somebody else was faster
+    found_->partitions = static_cast<std::int32_t>(awaitTopic(*admin_, name_, timeout_).partitions.size());
+    return;
+  }
   found_->partitions = partitions;
   say(formatted("Created topic '{}' with {} partition{} and default settings; klamm copy would keep the source's{}",
                 name_, partitions, partitions == 1 ? "" : "s", found_->suggestion.empty() ? "." : found_->suggestion));

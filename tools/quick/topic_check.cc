@@ -2,6 +2,7 @@
 
 #include <mutex>
 #include <set>
+#include <thread>
 
 #include "base/format.h"
 #include "client/logging/stderr_log.h"
@@ -99,6 +100,17 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
       if (const std::string advice = probe.loginAdvice(); !advice.empty()) throw std::runtime_error(advice);
       throw std::runtime_error(formatted("no response from {} within {:g} s", properties.at("bootstrap.servers"),
                                          std::chrono::duration<double>(timeout).count()));
+    }
+  }
+}
+
+TopicDescription awaitTopic(Admin& admin, const std::string& topic, Millis timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  for (;; std::this_thread::sleep_for(Millis(100))) {
+    try {
+      return admin.describeTopics({topic}, {.timeout = timeout}).values.at(topic).get();
+    } catch (const UnknownTopicOrPartitionException&) {
+      if (std::chrono::steady_clock::now() > deadline) throw;
     }
   }
 }

@@ -1,6 +1,8 @@
 #pragma once
 // The first step of `klamm tail` and `klamm send`: reaching the cluster and finding the topic.
 
+#include <klamm/admin.h>
+
 #include "common/client_config.h"
 
 namespace klamm::tools {
@@ -22,6 +24,9 @@ struct TopicCheck {
 /// Never creates the topic. Throws at once if every bootstrap address refuses connections or needs a login, and
 /// otherwise waits for up to `timeout`.
 [[nodiscard]] TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout);
+
+/// Call this after a TopicExistsException: the broker that describes the topic may learn of it after the controller.
+[[nodiscard]] TopicDescription awaitTopic(Admin& admin, const std::string& topic, Millis timeout);
 
 /// Like clientConfig(), but a request to a silent node fails early enough to try others within `timeout`. The client's
 /// warnings are safe for a terminal.

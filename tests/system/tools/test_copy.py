@@ -26,6 +26,7 @@ from record_commands import json_lines
 
 DAY = 86_400_000
 NOW = int(time.time() * 1000)
+SHORT_TIMEOUT = ["--timeout", "8s"]  # it also limits the steps that must succeed, on a busy machine too
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": str(DAY), "min.cleanable.dirty.ratio": "0.0"}
 PLAIN_LOGIN = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.password=secret \n"
 Stored = tuple[int, bytes | None, bytes | None, list[tuple[bytes | None, bytes | None]]]  # time, key, value, headers
@@ -442,7 +443,7 @@ class Resuming(CopyTest):
                 self.wait_until(lambda: log_end() > 0, "the leader has records")
                 killed.kill()
                 killed.wait()
-                self.assert_refused("cannot resume yet", *words, "--resume", "--timeout", "1s")
+                self.assert_refused("cannot resume yet", *words, "--resume", *SHORT_TIMEOUT)
                 read_url(nodes["faults"], f"heal-link {link}")
                 self.copy(*words, "--resume")
                 self.assertEqual(Site(leader, wire).records(source), self.here.records(source))
@@ -484,6 +485,27 @@ class Resuming(CopyTest):
             self.copy(*words, "--resume")
             self.assertEqual(Site(nodes["bootstrap"], wire).records(source), self.here.records(source))
 
+    def test_a_request_to_create_the_target_is_sent_twice(self) -> None:
+        source = self.here.topic(2, numbered(0, 5), {"retention.ms": "-1"})
+        with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
+            there = Site(nodes["bootstrap"], wire)
+            read_url(nodes["faults"], "drop-responses CreateTopics skip=2")  # the first two only validate
+            self.assertNotIn("Created topic", self.copy(source, "--to-bootstrap-server", there.bootstrap))
+            self.assertEqual(there.records(source), self.here.records(source))
+            self.assertEqual(there.settings(source), {"retention.ms": "-1"})
+
+    def test_a_target_that_somebody_else_creates_meanwhile_is_checked(self) -> None:
+        source = self.here.topic(2, numbered(0, 5))
+        with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
+            read_url(nodes["faults"], "hold-requests CreateTopics")
+            command = [BIN / "klamm", "copy", source, "--to-bootstrap-server", nodes["bootstrap"]]
+            process = self.spawn(*command, env=self.environment, stderr=subprocess.PIPE)
+            read_url(nodes["faults"], "await-held CreateTopics")
+            wire.create_topics([source], 3)
+            read_url(nodes["faults"], "release CreateTopics")
+            self.assertIn(b"is 3, and the source's is 2", process.communicate(timeout=60)[1])
+            self.assertEqual((process.returncode, Site(nodes["bootstrap"], wire).count(source)), (1, 0))
+
     def test_records_that_the_source_has_deleted_meanwhile(self) -> None:
         source, target = self.here.topic(1, numbered(0, 2)), new_name()
         self.copy(source, target)
@@ -510,7 +532,7 @@ class Resuming(CopyTest):
         peer.run("begin", f"send {source} b")
         self.here.send(source, [{"value": "c"}])
         ignored = ["-X", "isolation.level=read_uncommitted"]
-        self.assert_refused("open transaction holds partition 0", source, target, "--timeout", "2s", *ignored)
+        self.assert_refused("open transaction holds partition 0", source, target, *SHORT_TIMEOUT, *ignored)
         self.assertEqual(self.here.values(target), ["a"])
         command = [BIN / "klamm", "copy", source, target, "--resume"]
         process = self.spawn(*command, env=self.environment, stderr=subprocess.PIPE, stdout=subprocess.DEVNULL)

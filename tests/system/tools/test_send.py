@@ -6,8 +6,9 @@ import time
 from typing import Any
 
 from klammtest import harness
-from klammtest.broker import KlammBroker, overrides
+from klammtest.broker import KlammBroker, cluster_tool, overrides
 from klammtest.run import run
+from klammtest.web import read_url
 from klammtest.wire import Wire
 
 from record_commands import RecordCommandTest, json_lines
@@ -39,6 +40,14 @@ class SendTest(RecordCommandTest):
         lines = self.tail("source-1", "--json")
         self.assert_fails("is 8, and the source's is 1.*--repartition", "send", "copy-8", "--json", data=lines)
         self.send("copy-8", "--json", "--repartition", data=lines)
+
+    def test_a_request_to_create_the_topic_is_sent_twice(self) -> None:
+        with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
+            self.connection = ["-b", nodes["bootstrap"]]
+            read_url(nodes["faults"], "drop-responses CreateTopics")
+            record = {"key": "k", "value": "v", "partition": 2, "partitionCount": 3}
+            self.send("twice", "--json", data=json_lines([record]))
+            self.assertEqual(wire.list_offsets("twice", 3), [(0, 0), (0, 0), (0, 1)])
 
     def test_no_topic_is_created_that_may_misplace_or_expire_the_record(self) -> None:
         for record, message in (
