@@ -47,18 +47,23 @@ void SendTopic::letBrokerCreate() {
 }
 
 void SendTopic::create(std::int32_t partitions) {
-  try {
-    admin_->createTopics({{name_, partitions}}, {.timeout = timeout_}).all.get();
-  } catch (const TopicExistsException&) {  // a slow request was sent twice, or somebody else was faster
-    found_->partitions = static_cast<std::int32_t>(awaitTopic(*admin_, name_, timeout_).partitions.size());
-    return;
-  }
+  admin_->createTopics({{name_, partitions}}, {.timeout = timeout_}).all.get();
   found_->partitions = partitions;
   say(formatted("Created topic '{}' with {} partition{} and default settings; klamm copy would keep the source's{}",
                 name_, partitions, partitions == 1 ? "" : "s", found_->suggestion.empty() ? "." : found_->suggestion));
 }
 
 void SendTopic::admit(const RecordNeeds& needs) {
+  try {
+    checkOrCreate(needs);
+  } catch (const TopicExistsException&) {  // a slow request was sent twice, or somebody else was faster
+    found_->partitions = static_cast<std::int32_t>(awaitTopic(*admin_, name_, timeout_).partitions.size());
+    limits_.reset();  // they were the broker's defaults
+    checkOrCreate(needs);
+  }
+}
+
+void SendTopic::checkOrCreate(const RecordNeeds& needs) {
   if (isNew_ && needs.keepsPartition && needs.partitionCount <= 0)
     throw std::invalid_argument(
         formatted("the line has a partition, but does not say how many partitions the new topic '{0}' needs. Create "

@@ -31,6 +31,7 @@ class SendTopic {
   void cancel();
 
  private:
+  void checkOrCreate(const RecordNeeds& needs);
   void letBrokerCreate();
   void create(std::int32_t partitions);
   void checkAge(std::int64_t timestamp);

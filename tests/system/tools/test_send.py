@@ -2,6 +2,8 @@
 
 import contextlib
 import json
+import subprocess
+import tempfile
 import time
 from typing import Any
 
@@ -48,6 +50,21 @@ class SendTest(RecordCommandTest):
             record = {"key": "k", "value": "v", "partition": 2, "partitionCount": 3}
             self.send("twice", "--json", data=json_lines([record]))
             self.assertEqual(wire.list_offsets("twice", 3), [(0, 0), (0, 0), (0, 1)])
+
+    def test_a_topic_that_somebody_else_creates_meanwhile_is_checked(self) -> None:
+        lines = self.enterContext(tempfile.TemporaryFile())
+        lines.write(json_lines([{"value": "v", "timestamp": NOW - 86_400_000, "partition": 0, "partitionCount": 1}]))
+        with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
+            self.connection = ["-b", nodes["bootstrap"]]
+            for skip, topic in enumerate(["while-validated", "while-created"]):
+                read_url(nodes["faults"], f"hold-requests CreateTopics skip={skip}")
+                lines.seek(0)
+                process = self.spawn(*self.command("send", topic, "--json"), stdin=lines, stderr=subprocess.PIPE)
+                read_url(nodes["faults"], "await-held CreateTopics")
+                wire.create_topics([topic], 1, [("retention.ms", "60000")])
+                read_url(nodes["faults"], "release CreateTopics")
+                self.assertIn(b"older than the topic's retention.ms", process.communicate(timeout=60)[1])
+                self.assertEqual((process.returncode, wire.list_offsets(topic, 1)), (1, [(0, 0)]))
 
     def test_no_topic_is_created_that_may_misplace_or_expire_the_record(self) -> None:
         for record, message in (
