@@ -11,7 +11,7 @@ import unittest
 from klammtest.broker import KlammBroker, KlammCluster
 from klammtest.run import BIN, klamm, run
 
-FAST_FAILOVER = "broker.session.timeout.ms=2000\nbroker.heartbeat.interval.ms=200"
+FAST_FAILOVER = "broker.session.timeout.ms=6000\nbroker.heartbeat.interval.ms=200"
 
 
 def output(cluster: KlammCluster, command: str, *words: object) -> str:

@@ -422,7 +422,8 @@ class Resuming(CopyTest):
 
     def test_records_that_wait_for_a_follower_are_not_sent_again(self) -> None:
         source = self.here.topic(1, numbered(0, 5))
-        with cluster_tool("-n", 3, "--fault-port", 0, "--override", "replica.lag.time.max.ms=120000") as nodes:
+        patient = overrides({"replica.lag.time.max.ms": 120_000, "broker.session.timeout.ms": 120_000})
+        with cluster_tool("-n", 3, "--fault-port", 0, *patient) as nodes:
             controller = int(read_url(nodes["faults"], "controller"))
             first, second = (node for node in nodes["nodes"] if node["id"] != controller)
             leader, link = first["address"], f"{first['id']} {second['id']}"

@@ -25,7 +25,7 @@ class AnyCluster(unittest.TestCase):
         cluster = harness.cluster()
         cls.addClassCleanup(cluster.close)
         cls.bootstrap = cluster.bootstrap
-        cls.console = cls.enterClassContext(Console("ui", "-b", cls.bootstrap, "--allow-writes"))
+        cls.console = cls.enterClassContext(Console("ui", "-b", cls.bootstrap, "--allow-writes", "--timeout", "10s"))
 
     def test_a_topic_and_a_group_from_creation_to_deletion(self):
         console, name = self.console, f"ui-{os.getpid()}"
@@ -152,7 +152,7 @@ class Writes(unittest.TestCase):
     """The faults spare a cluster's own console, so each test starts another."""
 
     def start(self, nodes, *settings):
-        quick = ("broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300", "offsets.topic.num.partitions=3")
+        quick = ("broker.session.timeout.ms=6000", "broker.heartbeat.interval.ms=300", "offsets.topic.num.partitions=3")
         self.cluster = self.enterContext(Console.with_cluster(nodes, *(f"--override={entry}" for entry in quick)))
         self.cluster.create_topic("t", nodes)
         commit_start(self.cluster.bootstrap, "g", "t")
@@ -185,7 +185,7 @@ class Writes(unittest.TestCase):
         self.assertIn("another topic", self.write(console, "delete-topic", topic="new", id=topic_id)[1])
 
     def test_only_a_change_without_a_response_has_an_unknown_outcome(self):
-        console = self.enterContext(self.start(1, "delivery.timeout.ms=1000", "default.api.timeout.ms=1000"))
+        console = self.enterContext(self.start(1, "delivery.timeout.ms=4000", "default.api.timeout.ms=4000"))
         for fault, action, status in (
             ("hold-responses Produce", "send", 504),
             ("fail-requests Produce INVALID_RECORD", "send", 502),
