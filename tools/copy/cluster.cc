@@ -35,9 +35,8 @@ std::string Cluster::topicIdentity(const std::string& topicId) {
 }
 
 std::optional<std::vector<ConfigEntry>> Cluster::describeSettings() {
-  const ConfigResource resource{ConfigResource::Type::Topic, topic_};
   try {
-    return admin_.describeConfigs({resource}, {.timeout = timeout_}).values.at(resource).get();
+    return awaitTopicConfigs(admin_, topic_, timeout_);
   } catch (const TopicAuthorizationException&) {
     return std::nullopt;
   }

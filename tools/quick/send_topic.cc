@@ -53,26 +53,28 @@ void SendTopic::create(std::int32_t partitions) {
                 name_, partitions, partitions == 1 ? "" : "s", found_->suggestion.empty() ? "." : found_->suggestion));
 }
 
-void SendTopic::admit(const RecordNeeds& needs) {
+void SendTopic::createFor(const RecordNeeds& needs) {
   try {
-    checkOrCreate(needs);
+    checkAge(needs);
+    if (needs.keepsPartition)
+      create(needs.partitionCount);
+    else
+      letBrokerCreate();
   } catch (const TopicExistsException&) {  // a slow request was sent twice, or somebody else was faster
     found_->partitions = static_cast<std::int32_t>(awaitTopic(*admin_, name_, timeout_).partitions.size());
-    limits_.reset();  // they were the broker's defaults
-    checkOrCreate(needs);
   }
+  limits_.reset();  // they were the broker's defaults, and somebody else may have created the topic with others
 }
 
-void SendTopic::checkOrCreate(const RecordNeeds& needs) {
+void SendTopic::admit(const RecordNeeds& needs) {
   if (isNew_ && needs.keepsPartition && needs.partitionCount <= 0)
     throw std::invalid_argument(
         formatted("the line has a partition, but does not say how many partitions the new topic '{0}' needs. Create "
                   "it first with "
                   "klamm topics --create --topic {0} --partitions NUMBER, or add --repartition",
                   name_));
-  if (needs.timestamp >= 0 && !needs.mayExpire) checkAge(needs.timestamp);
-  if (found_->partitions == 0 && needs.keepsPartition) create(needs.partitionCount);
-  if (found_->partitions == 0) letBrokerCreate();
+  if (found_->partitions == 0) createFor(needs);
+  checkAge(needs);
   if (needs.keepsPartition && needs.hasKey && needs.partitionCount > 0 && needs.partitionCount != found_->partitions)
     throw std::invalid_argument(
         formatted("the partition count of topic '{}' is {}, and the source's is {}, so the key would be misplaced. "
@@ -85,14 +87,14 @@ TopicSettings SendTopic::readSettings() {
     return settingsOf(
         admin_->createTopics({{name_}}, {.timeout = timeout_, .validateOnly = true}).values.at(name_).get().configs);
   try {
-    const ConfigResource topic{ConfigResource::Type::Topic, name_};
-    return settingsOf(admin_->describeConfigs({topic}, {.timeout = timeout_}).values.at(topic).get());
+    return settingsOf(awaitTopicConfigs(*admin_, name_, timeout_));
   } catch (const KafkaException&) {  // a login that may only write must still be able to send
     return {};
   }
 }
 
-void SendTopic::checkAge(std::int64_t timestamp) {
+void SendTopic::checkAge(const RecordNeeds& needs) {
+  if (needs.timestamp < 0 || needs.mayExpire) return;
   const auto refuse = [&](std::string_view reason) {
     // An earlier line may have created the topic.
     const std::string cure =
@@ -113,7 +115,7 @@ void SendTopic::checkAge(std::int64_t timestamp) {
     if (settings.empty() && isNew_) refuse("the line has a timestamp, and the retention of a new topic is unknown");
     limits_ = TopicLimits::of(settings);
   }
-  if (limits_->expires(timestamp, systemClock().wallMillis()))
+  if (limits_->expires(needs.timestamp, systemClock().wallMillis()))
     refuse("the record is older than the topic's retention.ms, which would delete it at once");
 }
 

@@ -31,10 +31,10 @@ class SendTopic {
   void cancel();
 
  private:
-  void checkOrCreate(const RecordNeeds& needs);
+  void createFor(const RecordNeeds& needs);
   void letBrokerCreate();
   void create(std::int32_t partitions);
-  void checkAge(std::int64_t timestamp);
+  void checkAge(const RecordNeeds& needs);
   /// Returns nothing if the cluster does not tell them.
   [[nodiscard]] TopicSettings readSettings();
 

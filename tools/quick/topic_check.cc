@@ -69,6 +69,17 @@ class RefusalProbe {
   inspect::ViewConsumer consumer;  ///< last, because its thread uses the other members
 };
 
+auto retryWhileUnknown(Millis timeout, const auto& describe) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  for (;; std::this_thread::sleep_for(Millis(100))) {
+    try {
+      return describe();
+    } catch (const UnknownTopicOrPartitionException&) {
+      if (std::chrono::steady_clock::now() > deadline) throw;
+    }
+  }
+}
+
 }  // namespace
 
 std::optional<std::string> keySeparator(const Arguments& arguments) {
@@ -105,14 +116,14 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
 }
 
 TopicDescription awaitTopic(Admin& admin, const std::string& topic, Millis timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  for (;; std::this_thread::sleep_for(Millis(100))) {
-    try {
-      return admin.describeTopics({topic}, {.timeout = timeout}).values.at(topic).get();
-    } catch (const UnknownTopicOrPartitionException&) {
-      if (std::chrono::steady_clock::now() > deadline) throw;
-    }
-  }
+  return retryWhileUnknown(timeout,
+                           [&] { return admin.describeTopics({topic}, {.timeout = timeout}).values.at(topic).get(); });
+}
+
+std::vector<ConfigEntry> awaitTopicConfigs(Admin& admin, const std::string& topic, Millis timeout) {
+  const ConfigResource resource{ConfigResource::Type::Topic, topic};
+  return retryWhileUnknown(
+      timeout, [&] { return admin.describeConfigs({resource}, {.timeout = timeout}).values.at(resource).get(); });
 }
 
 Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis timeout) {

@@ -25,8 +25,9 @@ struct TopicCheck {
 /// otherwise waits for up to `timeout`.
 [[nodiscard]] TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout);
 
-/// Call this after a TopicExistsException: the broker that describes the topic may learn of it after the controller.
+/// These describe a topic that is known to exist. If it is new, the broker that they ask may not have heard of it yet.
 [[nodiscard]] TopicDescription awaitTopic(Admin& admin, const std::string& topic, Millis timeout);
+[[nodiscard]] std::vector<ConfigEntry> awaitTopicConfigs(Admin& admin, const std::string& topic, Millis timeout);
 
 /// Like clientConfig(), but a request to a silent node fails early enough to try others within `timeout`. The client's
 /// warnings are safe for a terminal.

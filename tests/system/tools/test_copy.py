@@ -491,6 +491,7 @@ class Resuming(CopyTest):
         with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
             there = Site(nodes["bootstrap"], wire)
             read_url(nodes["faults"], "drop-responses CreateTopics skip=2")  # the first two only validate
+            read_url(nodes["faults"], "fail-requests DescribeConfigs UNKNOWN_TOPIC_OR_PARTITION")  # a broker that lags
             self.assertNotIn("Created topic", self.copy(source, "--to-bootstrap-server", there.bootstrap))
             self.assertEqual(there.records(source), self.here.records(source))
             self.assertEqual(there.settings(source), {"retention.ms": "-1"})

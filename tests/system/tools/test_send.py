@@ -66,6 +66,20 @@ class SendTest(RecordCommandTest):
                 self.assertIn(b"older than the topic's retention.ms", process.communicate(timeout=60)[1])
                 self.assertEqual((process.returncode, wire.list_offsets(topic, 1)), (1, [(0, 0)]))
 
+    def test_the_retention_of_a_new_topic_is_read_once_it_exists(self) -> None:
+        with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
+            self.connection = ["-b", nodes["bootstrap"]]
+            read_url(nodes["faults"], "hold-responses CreateTopics")  # it has the broker's defaults
+            process = self.spawn(*self.command("send", "t", "--json"), stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+            process.stdin.write(json_lines([{"value": "v", "timestamp": NOW - 86_400_000}]))
+            process.stdin.flush()
+            read_url(nodes["faults"], "await-held CreateTopics")
+            wire.create_topics(["t"], 1, [("retention.ms", "60000")])
+            read_url(nodes["faults"], "fail-requests DescribeConfigs UNKNOWN_TOPIC_OR_PARTITION")  # a broker that lags
+            read_url(nodes["faults"], "release CreateTopics")
+            self.assertIn(b"older than the topic's retention.ms", process.communicate(timeout=60)[1])
+            self.assertEqual((process.returncode, wire.list_offsets("t", 1)), (1, [(0, 0)]))
+
     def test_no_topic_is_created_that_may_misplace_or_expire_the_record(self) -> None:
         for record, message in (
             ({"partition": 0}, "how many partitions.*--partitions"),
