@@ -125,7 +125,8 @@ TEST_F(OpenTelemetry, ASendSpanHasTheRecordsResultAndReplacesItsContext) {
                                                      {"messaging.destination.name", "t"},
                                                      {"messaging.destination.partition.id", "0"},
                                                      {"messaging.kafka.offset", "0"}}));
-  EXPECT_THAT(headersAt(0), ElementsAre("x=y", "traceparent=" + traceparent(all[0].trace, all[0].id)));
+  // The SDK began this trace, so the flags say that it is sampled and that its id is random.
+  EXPECT_THAT(headersAt(0), ElementsAre("x=y", "traceparent=" + traceparent(all[0].trace, all[0].id, "03")));
   EXPECT_EQ(all[1].attributes["error.type"], "MESSAGE_TOO_LARGE");
   EXPECT_EQ(all[2].attributes["error.type"], "ILLEGAL_ARGUMENT");
 }
