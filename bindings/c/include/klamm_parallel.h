@@ -44,6 +44,7 @@ typedef struct klamm_parallel_options {
   int64_t max_uncommitted_records; /* for each partition (100,000) */
   int64_t drain_timeout_ms;        /* how long a stop or a rebalance waits for open attempts (10,000) */
   int64_t session_timeout_ms;      /* with group.protocol=consumer, the group's session timeout (45,000) */
+  int64_t outage_pause_ms;         /* how long all records may fail before one is given up (300,000) */
 } klamm_parallel_options_t;
 
 /* Creates a consumer without waiting for a broker. The configuration needs group.id. `options` may be NULL. */
@@ -57,6 +58,15 @@ KLAMM_API void klamm_parallel_consumer_free(klamm_parallel_consumer_t* consumer)
 KLAMM_API int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const char* const* topics,
                                                 size_t count, klamm_queue_t* queue, klamm_done_fn done, void* user,
                                                 klamm_error_t** error);
+/* Like klamm_parallel_consumer_start(), but each attempt has up to `max_records` records, which wait up to `max_wait_ms`
+ * for more. A batch that keeps failing, or is rejected, is halved until its bad records are found. */
+KLAMM_API int32_t klamm_parallel_consumer_start_batches(klamm_parallel_consumer_t* consumer, const char* const* topics,
+                                                        size_t count, int32_t max_records, int64_t max_wait_ms,
+                                                        klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                                        klamm_error_t** error);
+/* Starts no further attempt until klamm_parallel_consumer_resume(). The consumer stays in its group, and commits. */
+KLAMM_API int32_t klamm_parallel_consumer_pause(klamm_parallel_consumer_t* consumer, klamm_error_t** error);
+KLAMM_API int32_t klamm_parallel_consumer_resume(klamm_parallel_consumer_t* consumer, klamm_error_t** error);
 /* Makes the run end. No further attempt starts, and the open ones are abandoned after the timeout. A negative timeout,
  * such as KLAMM_DEFAULT_TIMEOUT, means drain_timeout_ms. A second call can shorten it. Safe in a signal handler. */
 KLAMM_API void klamm_parallel_consumer_stop(klamm_parallel_consumer_t* consumer, int64_t timeout_ms);
@@ -87,10 +97,12 @@ enum {
 
 /* Returns the record. One from a retry topic has its original topic, partition, offset and timestamp. */
 KLAMM_API const klamm_consumer_record_t* klamm_attempt_record(const klamm_attempt_t* attempt);
+/* Returns the array of a batch's records, and sets *count. */
+KLAMM_API const klamm_consumer_record_t* klamm_attempt_records(const klamm_attempt_t* attempt, size_t* count);
 /* Returns 1 for a record's first attempt, 2 for its first retry, and so on. */
 KLAMM_API int32_t klamm_attempt_number(const klamm_attempt_t* attempt);
-/* Returns 0 if a stop or the partition's revocation has begun, or the session may have expired. If an attempt has
- * waited since you took it, check this before you start its work. After 0, free it without a verdict. */
+/* Returns 0 if a pause, a stop or the partition's revocation has begun, or the session may have expired. If an attempt
+ * has waited since you took it, check this before you start its work. After 0, free it without a verdict. */
 KLAMM_API int32_t klamm_attempt_may_start(const klamm_attempt_t* attempt);
 /* Returns 1 if the verdict of this open attempt will be ignored. Another member may already have its record. */
 KLAMM_API int32_t klamm_attempt_is_abandoned(const klamm_attempt_t* attempt);
@@ -98,6 +110,8 @@ KLAMM_API int32_t klamm_attempt_is_abandoned(const klamm_attempt_t* attempt);
  * headers. Sets *ends_run to 1 if the run fails with this verdict, and otherwise to 0. All three may be NULL. */
 KLAMM_API int32_t klamm_attempt_finish(klamm_attempt_t* attempt, int32_t verdict, const char* exception_type,
                                        const char* reason, int32_t* ends_run, klamm_error_t** error);
+/* Gives the verdict KLAMM_VERDICT_POSTPONED with your own pause, and without a warning. */
+KLAMM_API int32_t klamm_attempt_postpone(klamm_attempt_t* attempt, int64_t pause_ms, klamm_error_t** error);
 /* Frees the attempt. Without a verdict, the record goes back as if you had not taken it. */
 KLAMM_API void klamm_attempt_free(klamm_attempt_t* attempt);
 

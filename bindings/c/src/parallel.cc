@@ -1,5 +1,7 @@
 #include "parallel.h"
 
+#include <functional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,8 +18,8 @@ using namespace klamm;
 struct klamm_attempt : c::Handle<c::HandleKind::Attempt> {
   OwningProcess owningProcess;
   std::unique_ptr<detail::TakenAttempt> taken;
-  std::string topic;
-  klamm_consumer_record_t row = {};
+  std::set<std::string, std::less<>> topics;  ///< for the rows, which need a terminating zero
+  std::vector<klamm_consumer_record_t> rows;
 };
 
 namespace {
@@ -60,15 +62,16 @@ void setUnlessDefault(Millis& time, std::int64_t given) noexcept {
   if (given.max_uncommitted_records != 0) options.maxUncommittedRecords = given.max_uncommitted_records;
   setUnlessDefault(options.retry.backoff, given.backoff_ms);
   setUnlessDefault(options.retry.maxBackoff, given.max_backoff_ms);
+  setUnlessDefault(options.retry.outagePause, given.outage_pause_ms);
   setUnlessDefault(options.delay, given.delay_ms);
   setUnlessDefault(options.drainTimeout, given.drain_timeout_ms);
   setUnlessDefault(options.sessionTimeout, given.session_timeout_ms);
   return {};
 }
 
-void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>& topics) {
+void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>& topics, BatchLimits limits) {
   try {
-    if (const std::exception_ptr failure = consumer.backend->run(topics, {})) std::rethrow_exception(failure);
+    if (const std::exception_ptr failure = consumer.backend->run(topics, limits, {})) std::rethrow_exception(failure);
   } catch (const RecordProcessingException& failure) {
     const MutexLock lock(consumer.mutex);
     consumer.failedRecord[failure.topicPartition()].offset = failure.offset();
@@ -76,31 +79,45 @@ void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>&
   }
 }
 
+[[nodiscard]] klamm_consumer_record_t rowOf(const BytesRecord& record, const char* topic, BytesView headers) {
+  const BytesView key = record.key.value_or(BytesView());
+  const BytesView value = record.value.value_or(BytesView());
+  return {.struct_size = sizeof(klamm_consumer_record_t),
+          .topic = topic,
+          .offset = record.offset,
+          .timestamp = record.timestamp,
+          .key = key.data(),
+          .key_size = key.size(),
+          .value = value.data(),
+          .value_size = value.size(),
+          .headers = headers.data(),
+          .headers_size = headers.size(),
+          .header_count = record.headers.size(),
+          .partition = record.partition,
+          .leader_epoch = record.leaderEpoch.value_or(-1),
+          .timestamp_type = static_cast<std::int32_t>(record.timestampType),
+          .delivery_count = 0};
+}
+
 [[nodiscard]] klamm_attempt* newAttempt(std::unique_ptr<detail::TakenAttempt> taken) {
   if (!taken) return nullptr;
   auto attempt = std::make_unique<klamm_attempt>();
-  const detail::ParallelBackend::Record& record = taken->record();
-  const BytesView key = record.key.value_or(BytesView());
-  const BytesView value = record.value.value_or(BytesView());
-  const BytesView headers = taken->encodedHeaders();
-  attempt->topic = record.topic;
-  attempt->row = {.struct_size = sizeof attempt->row,
-                  .topic = attempt->topic.c_str(),
-                  .offset = record.offset,
-                  .timestamp = record.timestamp,
-                  .key = key.data(),
-                  .key_size = key.size(),
-                  .value = value.data(),
-                  .value_size = value.size(),
-                  .headers = headers.data(),
-                  .headers_size = headers.size(),
-                  .header_count = record.headers.size(),
-                  .partition = record.partition,
-                  .leader_epoch = record.leaderEpoch.value_or(-1),
-                  .timestamp_type = static_cast<std::int32_t>(record.timestampType),
-                  .delivery_count = 0};
+  attempt->rows.reserve(taken->size());
+  for (std::size_t i = 0; i < taken->size(); ++i) {
+    const std::string_view name = taken->record(i).topic;
+    auto topic = attempt->topics.find(name);
+    if (topic == attempt->topics.end()) topic = attempt->topics.emplace(name).first;
+    attempt->rows.push_back(rowOf(taken->record(i), topic->c_str(), taken->encodedHeaders(i)));
+  }
   attempt->taken = std::move(taken);
   return attempt.release();
+}
+
+int32_t setParallelPaused(klamm_parallel_consumer_t* consumer, bool isPaused, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Status {
+    consumer->checkedBackend().setPaused(isPaused);
+    return {};
+  });
 }
 
 }  // namespace
@@ -133,6 +150,14 @@ void klamm_parallel_consumer_free(klamm_parallel_consumer_t* consumer) {
 
 int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const char* const* topics, size_t count,
                                       klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
+  return klamm_parallel_consumer_start_batches(consumer, topics, count, 1, 0, queue, done, user, error);
+}
+
+int32_t klamm_parallel_consumer_start_batches(klamm_parallel_consumer_t* consumer, const char* const* topics,
+                                              size_t count, int32_t max_records, int64_t max_wait_ms,
+                                              klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                              klamm_error_t** error) {
+  const BatchLimits limits{.maxRecords = max_records, .maxWait = Millis(max_wait_ms)};
   return c::guarded(consumer, error, [&]() -> Status {
     consumer->checkedBackend();
     KLAMM_TRY_ASSIGN(std::vector<std::string> names, c::namesOf(topics, count));
@@ -146,9 +171,9 @@ int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const
     const MutexLock lock(consumer->mutex);
     if (consumer->poller.joinable())
       return fail(ErrorCode::IllegalState, "the parallel consumer was already started: create a new one");
-    consumer->poller = startThread([consumer, names = std::move(names), completion, failure] {
+    consumer->poller = startThread([consumer, names = std::move(names), limits, completion, failure] {
       try {
-        runToEnd(*consumer, names);
+        runToEnd(*consumer, names, limits);
       } catch (...) {
         *failure = std::current_exception();
       }
@@ -156,6 +181,14 @@ int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const
     });
     return {};
   });
+}
+
+int32_t klamm_parallel_consumer_pause(klamm_parallel_consumer_t* consumer, klamm_error_t** error) {
+  return setParallelPaused(consumer, true, error);
+}
+
+int32_t klamm_parallel_consumer_resume(klamm_parallel_consumer_t* consumer, klamm_error_t** error) {
+  return setParallelPaused(consumer, false, error);
 }
 
 void klamm_parallel_consumer_stop(klamm_parallel_consumer_t* consumer, int64_t timeout_ms) {
@@ -193,7 +226,12 @@ int32_t klamm_parallel_consumer_take(klamm_parallel_consumer_t* consumer, klamm_
 }
 
 const klamm_consumer_record_t* klamm_attempt_record(const klamm_attempt_t* attempt) {
-  return c::isA(attempt) ? &attempt->row : nullptr;
+  return klamm_attempt_records(attempt, nullptr);
+}
+
+const klamm_consumer_record_t* klamm_attempt_records(const klamm_attempt_t* attempt, size_t* count) {
+  if (count != nullptr) *count = c::isA(attempt) ? attempt->rows.size() : 0;
+  return c::isA(attempt) ? attempt->rows.data() : nullptr;
 }
 
 int32_t klamm_attempt_number(const klamm_attempt_t* attempt) { return c::isA(attempt) ? attempt->taken->number() : 0; }
@@ -217,8 +255,17 @@ int32_t klamm_attempt_finish(klamm_attempt_t* attempt, int32_t verdict, const ch
       return c::illegalArgument("unknown verdict");
     const bool endsRun =
         attempt->taken->finish(static_cast<detail::Verdict>(verdict), exception_type != nullptr ? exception_type : "",
-                               reason != nullptr ? reason : "");
+                               reason != nullptr ? reason : "", std::nullopt);
     if (ends_run != nullptr) *ends_run = endsRun ? 1 : 0;
+    return {};
+  });
+}
+
+int32_t klamm_attempt_postpone(klamm_attempt_t* attempt, int64_t pause_ms, klamm_error_t** error) {
+  return c::guarded(attempt, error, [&]() -> Status {
+    if (!attempt->owningProcess.isCurrent()) return fail(inheritedParallelConsumer());
+    if (pause_ms < 0) return c::illegalArgument("the pause must not be negative");
+    attempt->taken->finish(detail::Verdict::Postponed, "", "", Millis(pause_ms));
     return {};
   });
 }

@@ -34,7 +34,7 @@ from ._admin_types import (
     TopicPartitionInfo,
 )
 from ._consumer import Consumer, ConsumerGroupMetadata
-from ._handlers import Reject, current_attempt
+from ._handlers import Postpone, Reject, current_attempt
 from ._library import to_prometheus
 from ._native import Attempt, ConsumerRecord, RecordMetadata
 from ._native import version as __version__
@@ -78,6 +78,7 @@ __all__ = [
     "OffsetSpec",
     "ParallelConsumer",
     "PatternType",
+    "Postpone",
     "Producer",
     "RecordMetadata",
     "Reject",

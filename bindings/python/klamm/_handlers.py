@@ -14,7 +14,7 @@ from types import CoroutineType, coroutine
 from typing import Any, Protocol
 
 from . import _c as c
-from . import _clock, errors
+from . import _arguments, _clock, errors
 from ._driver import Call, Driver, log, run
 from ._error_text import text_of_error
 from ._library import Handle
@@ -31,8 +31,22 @@ _current: contextvars.ContextVar[Attempt] = contextvars.ContextVar("klamm.attemp
 class Reject(Exception):
     """Raise it in a ParallelConsumer's handler to skip the retries. Its text becomes the dead letter's reason.
 
+    A batch is halved at once instead, until you reject a single record.
     Spring Kafka's counterpart is an exception that is not retryable.
     """
+
+
+class Postpone(Exception):
+    """Raise it in a ParallelConsumer's handler to repeat the attempt after so many seconds, like Spring Kafka's nack().
+
+    That uses up no attempt, and has no limit. Meanwhile the record or batch holds back its keys.
+    """
+
+    def __init__(self, seconds: float) -> None:
+        if seconds is None:
+            raise _arguments.wrong_type("seconds", "a number", seconds)
+        super().__init__(seconds)
+        self._milliseconds = _arguments.millis("seconds", seconds)
 
 
 def current_attempt() -> Attempt:
@@ -61,9 +75,10 @@ def _least_blaming(error: BaseException) -> BaseException:
     """Returns the member of an exception group, such as a TaskGroup's, that blames the record least."""
     if not isinstance(error, ExceptionGroup):
         return error
+    blameless = (errors.RegistryUnavailableError, Postpone)
     return min(
         map(_least_blaming, error.exceptions),
-        key=lambda e: (not _ends_run(e), not isinstance(e, errors.RegistryUnavailableError), isinstance(e, Reject)),
+        key=lambda e: (not _ends_run(e), not isinstance(e, blameless), isinstance(e, Reject)),
     )
 
 
@@ -82,6 +97,7 @@ class AttemptSource(Protocol):
     concurrency: int
     decoder: Decoder | None
     drain_timeout: float
+    has_batches: bool
     is_stopping: bool
 
     @property
@@ -152,10 +168,10 @@ class Handlers(abc.ABC):
         try:
             _current.set(attempt)
             decoder = self._consumer.decoder
-            record = await self._deserialize(attempt, decoder) if decoder else attempt._record()
-            if record is None or not attempt._may_start():
+            records = await self._deserialize(attempt, decoder) if decoder else attempt._records()
+            if records is None or not attempt._may_start():
                 return
-            result = await self._complete(self._handler(record))
+            result = await self._complete(self._handler(records if self._consumer.has_batches else records[0]))
             if result is not None and isinstance(result, _UNFINISHED_WORK):
                 raise _WrongHandlerKind(
                     f"the handler returned a {type(result).__name__} instead of finishing its work: "
@@ -167,17 +183,20 @@ class Handlers(abc.ABC):
         finally:
             attempt._end()
 
-    async def _deserialize(self, attempt: Attempt, decoder: Decoder) -> ConsumerRecord[Any, Any] | None:
-        """Returns None if the record is bad, or may no longer start."""
-        raw = attempt._record()
+    async def _deserialize(self, attempt: Attempt, decoder: Decoder) -> list[ConsumerRecord[Any, Any]] | None:
+        """Returns None if a record is bad, or the attempt may no longer start."""
+        raws = attempt._records()
+        records: list[ConsumerRecord[Any, Any]] = []
         try:
             while attempt._may_start():
                 try:
-                    return decoder(raw)
+                    for raw in raws[len(records) :]:
+                        records.append(decoder(raw))
+                    return records
                 except WouldBlock as blocked:
                     await self._wait(blocked.future, attempt)
                     if blocked.future.done():
-                        decoder.check(raw, blocked)
+                        decoder.check(raws[len(records)], blocked)
         except errors.RecordDeserializationError as error:
             if not self._is_stopping():
                 self._fail(attempt, c.VERDICT_REJECTED, error)
@@ -193,6 +212,8 @@ class Handlers(abc.ABC):
             self._abort(TypeError(*error.args) if isinstance(error, _WrongHandlerKind) else error)
         elif isinstance(error, Reject):
             self._fail(attempt, c.VERDICT_REJECTED, error)
+        elif isinstance(error, Postpone):
+            attempt._postpone(error._milliseconds)
         elif self._is_stopping():  # the shutdown may be the cause
             if not is_cancelled:
                 log.warning(

@@ -44,6 +44,7 @@ class ParallelBackend(Backend):
         self._options, self.decoder = options, decoder
         self.concurrency: int = options.concurrency
         self.drain_timeout: float = max(options.drain_timeout_ms, 0) / 1000
+        self.has_batches = False
         self.is_stopping = False
         self.last_metrics: list[Metric] = []
         self._only_run = threading.Lock()
@@ -59,6 +60,10 @@ class ParallelBackend(Backend):
         if handle := self._handle:
             c.parallel_consumer_stop(handle, milliseconds)
 
+    def set_paused(self, is_paused: bool) -> None:
+        if handle := self._handle:
+            (c.parallel_consumer_pause if is_paused else c.parallel_consumer_resume)(handle)
+
     def prepare_exit(self) -> None:
         self.request_stop(0)  # a handler that uses a closed client must not blame its record
 
@@ -71,17 +76,26 @@ class ParallelBackend(Backend):
         """Keeps the totals. finish() has already stopped the run."""
         self.last_metrics = _library.metrics(c.parallel_consumer_metrics, handle)
 
-    async def run(self, topics: Iterable[str], handler: Callable[[Any], object]) -> None:
+    async def run_batches(
+        self, topics: Iterable[str], handler: Callable[[Any], object], max_records: int, max_wait: float
+    ) -> None:
+        limits = _arguments.integer("max_records", max_records, least=1), _millis("max_wait", max_wait, zero=0)
+        await self.run(topics, handler, limits)
+
+    async def run(
+        self, topics: Iterable[str], handler: Callable[[Any], object], limits: tuple[int, int] | None = None
+    ) -> None:
         names = _arguments.texts("topics", topics)
         if not callable(handler):
             raise _arguments.wrong_type("handler", "callable", handler)
-        _arguments.takes_arguments("handler", handler, "the record")
+        _arguments.takes_arguments("handler", handler, "the list of records" if limits else "the record")
         if not self._only_run.acquire(blocking=False):
             raise errors.IllegalStateError("run() was already called: create a new ParallelConsumer")
         driver, handle = self.check_usable()
+        self.has_batches = limits is not None
         handlers = ThreadHandlers(self, handler) if self.blocks else TaskHandlers(self, handler)
         try:
-            ended = driver.start(c.parallel_consumer_start, handle, names, len(names))
+            ended = driver.start(c.parallel_consumer_start_batches, handle, names, len(names), *(limits or (1, 0)))
             self._ended = ended
             try:
                 await handlers.dispatch(driver, ended, _library.number(c.parallel_consumer_ready_descriptor, handle))
@@ -137,6 +151,7 @@ class ParallelBase(Client[ParallelBackend]):
         attempts: int = 5,
         backoff: float = 0.1,
         max_backoff: float = 30,
+        outage_pause: float = 300,
         retry_topics: Iterable[float] = (),
         dead_letter_topic: str | None = None,
         spring_headers: bool = False,
@@ -161,6 +176,7 @@ class ParallelBase(Client[ParallelBackend]):
             attempts=_arguments.integer("attempts", attempts, least=1),
             backoff_ms=_millis("backoff", backoff),
             max_backoff_ms=_millis("max_backoff", max_backoff),
+            outage_pause_ms=_millis("outage_pause", outage_pause),
             retry_topics_ms=retries,
             retry_topic_count=len(retries),
             spring_headers=_arguments.instance("spring_headers", spring_headers, bool),
@@ -190,6 +206,18 @@ class ParallelBase(Client[ParallelBackend]):
         """
         self._backend.request_stop(timeout)
 
+    def pause(self) -> None:
+        """Starts no further handler until resume(), like pauseIfRunning() of Confluent's Parallel Consumer.
+
+        The running ones go on, and the consumer commits and stays in its group. Any thread or handler may call it,
+        also before or after run(). Raises IllegalStateError in a forked child.
+        """
+        self._backend.set_paused(True)
+
+    def resume(self) -> None:
+        """Undoes pause(), like Confluent's resumeIfPaused(). Raises IllegalStateError in a forked child."""
+        self._backend.set_paused(False)
+
     def metrics(self) -> list[Metric]:
         """Returns the group "parallel-consumer-metrics", then the consumer's and producer's, like Java's metrics().
 
@@ -211,6 +239,7 @@ class ParallelConsumer(ParallelBase):
     ordering: which records run one after another. With "key", those without a key are unordered.
     concurrency: the maximum number of running handlers.
     attempts, backoff, max_backoff: the attempts in memory, including the first. The pause doubles with each failure.
+    outage_pause: how long all records may fail before one is given up. 0 makes every failure count.
     retry_topics: the delay before each further attempt, for which the record waits in a topic. Needs ordering="none".
     dead_letter_topic: receives the records that fail their last attempt, are rejected or cannot be deserialized.
     spring_headers: also adds Spring Kafka's kafka_dlt-* headers to dead letters.
@@ -236,3 +265,21 @@ class ParallelConsumer(ParallelBase):
         the run, as do the errors of Consumer.poll() and Admin.create_topics(). A second call raises IllegalStateError.
         """
         run(self._backend.run(topics, handler))
+
+    def run_batches(
+        self,
+        topics: Iterable[str],
+        handler: Callable[[list[ConsumerRecord[Any, Any]]], object],
+        *,
+        max_records: int = 1000,
+        max_wait: float = 0.1,
+    ) -> None:
+        """Like run(), but calls handler(records) with a list, like the batchSize of Confluent's Parallel Consumer.
+
+        A batch ends at `max_records`, or when its oldest record has waited `max_wait` seconds. It may have many records
+        of one key, in order. Batches that run at the same time share no key, unless the ordering is "none".
+
+        A failed batch is retried, and then halved until its bad records are found. Only those become dead letters.
+        Raises the errors of run().
+        """
+        run(self._backend.run_batches(topics, handler, max_records, max_wait))

@@ -261,3 +261,17 @@ class ParallelConsumer(ParallelBase):
         Raises the errors of klamm.ParallelConsumer.run(), and TypeError if the handler does not return an awaitable.
         """
         await self._backend.run(topics, handler)
+
+    async def run_batches(
+        self,
+        topics: Iterable[str],
+        handler: Callable[[list[ConsumerRecord[Any, Any]]], Awaitable[object]],
+        *,
+        max_records: int = 1000,
+        max_wait: float = 0.1,
+    ) -> None:
+        """Awaits handler(records) for each batch, like the batchSize of Confluent's Parallel Consumer.
+
+        The batches are those of klamm.ParallelConsumer.run_batches(). It stops like run(), and raises its errors.
+        """
+        await self._backend.run_batches(topics, handler, max_records, max_wait)

@@ -48,13 +48,27 @@ static PyObject* attempt_may_start(Attempt* self, PyObject* Py_UNUSED(argument))
   return PyBool_FromLong(klamm_attempt_may_start(self->open));
 }
 
-static PyObject* attempt_record(Attempt* self, PyObject* Py_UNUSED(argument)) {
-  const klamm_consumer_record_t* row = klamm_attempt_record(self->open);
-  if (row == NULL) return PyErr_Format(PyExc_RuntimeError, "the attempt has ended");
-  PyObject* topic = text_of(row->topic);
-  PyObject* record = topic != NULL ? new_record(row, topic) : NULL;
+static PyObject* attempt_records(Attempt* self, PyObject* Py_UNUSED(argument)) {
+  size_t count = 0;
+  const klamm_consumer_record_t* rows = klamm_attempt_records(self->open, &count);
+  if (rows == NULL) return PyErr_Format(PyExc_RuntimeError, "the attempt has ended");
+  PyObject* list = PyList_New((Py_ssize_t)count);
+  PyObject* topic = NULL;
+  for (size_t i = 0; i < count && list != NULL; i++) {
+    const bool has_topic = (i > 0 && rows[i].topic == rows[i - 1].topic) || cache_text(&topic, rows[i].topic);
+    PyObject* record = has_topic ? new_record(&rows[i], topic) : NULL;
+    if (record == NULL || PyList_SetItem(list, (Py_ssize_t)i, record) < 0) Py_CLEAR(list);
+  }
   Py_XDECREF(topic);
-  return record;
+  return list;
+}
+
+static PyObject* attempt_postpone(Attempt* self, PyObject* milliseconds) {
+  const long long pause = PyLong_AsLongLong(milliseconds);
+  if (PyErr_Occurred()) return NULL;
+  update_abandoned(self);
+  klamm_attempt_postpone(self->open, pause, NULL); /* fails like klamm_attempt_finish() */
+  return Py_NewRef(Py_None);
 }
 
 static PyObject* attempt_end(Attempt* self, PyObject* arguments) {
@@ -77,7 +91,8 @@ bool add_attempt(PyObject* module) {
   static PyGetSetDef properties[] = {
       {"is_abandoned", (getter)attempt_is_abandoned, NULL, "Whether the handler's result will be ignored.", NULL}, {0}};
   static PyMethodDef methods[] = {{"_may_start", METHOD(attempt_may_start), METH_NOARGS, NULL},
-                                  {"_record", METHOD(attempt_record), METH_NOARGS, NULL},
+                                  {"_records", METHOD(attempt_records), METH_NOARGS, NULL},
+ {"_postpone", METHOD(attempt_postpone), METH_O, NULL},
                                   {"_end", METHOD(attempt_end), METH_VARARGS, NULL},
                                   {0}};
   static PyType_Slot slots[] = {{Py_tp_doc, "One call of a ParallelConsumer's handler; see current_attempt()."},

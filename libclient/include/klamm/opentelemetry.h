@@ -72,6 +72,7 @@ template <class K, class V>
 
 /// Wraps the handler of a ParallelConsumer. Each attempt gets a process span, which is active on the worker.
 /// The span fails if the attempt does. After Attempt::defer(), it stays open until the attempt ends.
+/// In a handler of batches, call process() for each record instead.
 template <class Handler>
 [[nodiscard]] auto traced(Handler handler, Options options = {});
 

@@ -15,6 +15,7 @@
 #include <exception>
 #include <new>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <type_traits>
@@ -66,6 +67,24 @@ class ParallelConsumer {
   template <class Handler>
   void run(const std::vector<std::string>& topics, const Handler& handler, std::stop_token stop = {});
 
+  /// Like run(), but `handler` takes `std::span<const Record>`, and optionally `Attempt&`.
+  ///
+  /// A batch may have records of several partitions and topics, and many of one key. Each partition's records are in
+  /// the order of their offsets. Batches that run at the same time share no key, unless the ordering is None.
+  ///
+  /// A batch succeeds or fails as a whole. A failed one is retried, and after its last attempt it is halved. The halves
+  /// run one after another, and each that fails is halved again at once. A single record that fails then gets its own
+  /// attempts, and only such a record goes to a retry or dead-letter topic. A batch is abandoned if any of its
+  /// partitions is.
+  template <class Handler>
+  void runBatches(const std::vector<std::string>& topics, BatchLimits limits, const Handler& handler,
+                  std::stop_token stop = {});
+
+  /// Starts no further handler until resume(). The running ones go on, and the consumer commits and stays in its
+  /// group. It fetches until its buffer is full. Both may be called from a handler, and before run().
+  void pause() { backend_->setPaused(true); }
+  void resume() { backend_->setPaused(false); }
+
   /// Makes run() end, and returns without waiting. Safe to call from a handler or a signal handler, and before run().
   ///
   /// No further handler starts. run() waits up to `timeout` for those that are running, by default `drainTimeout`, and
@@ -84,6 +103,10 @@ class ParallelConsumer {
  private:
   using Raw = detail::ParallelBackend::Record;
 
+  /// Runs the backend. `convert` makes the handler's first argument from the raw records.
+  template <class Argument, class Convert, class Handler>
+  void runWith(const std::vector<std::string>& topics, BatchLimits limits, const Convert& convert,
+               const Handler& handler, std::stop_token stop);
   [[nodiscard]] Record deserialize(const Raw& raw, Attempt& attempt) const;
   template <class T>
   [[nodiscard]] static std::optional<T> field(Deserializer<T>* deserializer, const Raw& raw, SerializationRole role,
@@ -121,20 +144,47 @@ ParallelConsumer<K, V>::ParallelConsumer(const Config& config, ParallelOptions<K
 template <class K, class V>
 template <class Handler>
 void ParallelConsumer<K, V>::run(const std::vector<std::string>& topics, const Handler& handler, std::stop_token stop) {
-  constexpr bool kTakesAttempt = std::is_invocable_v<const Handler&, const Record&, Attempt&>;
-  static_assert(kTakesAttempt || std::is_invocable_v<const Handler&, const Record&>,
+  static_assert(std::is_invocable_v<const Handler&, const Record&, Attempt&> ||
+                    std::is_invocable_v<const Handler&, const Record&>,
                 "the handler must take (const Record&) or (const Record&, klamm::Attempt&), and must not be mutable");
-  const auto handle = [&](const Raw& raw, Attempt& attempt) {
-    const Record record = deserialize(raw, attempt);
-    if constexpr (kTakesAttempt)
-      return handler(record, attempt);
-    else
-      return handler(record);
+  const auto convert = [this](std::span<const Raw> raws, Attempt& attempt) {
+    return deserialize(raws.front(), attempt);
   };
-  static_assert(std::is_void_v<std::invoke_result_t<decltype(handle), const Raw&, Attempt&>>,
+  runWith<const Record&>(topics, detail::ParallelBackend::kSingleRecords, convert, handler, std::move(stop));
+}
+
+template <class K, class V>
+template <class Handler>
+void ParallelConsumer<K, V>::runBatches(const std::vector<std::string>& topics, BatchLimits limits,
+                                        const Handler& handler, std::stop_token stop) {
+  using Records = std::span<const Record>;
+  static_assert(std::is_invocable_v<const Handler&, Records, Attempt&> || std::is_invocable_v<const Handler&, Records>,
+                "the handler must take (std::span<const Record>) and optionally a klamm::Attempt&, and must not be "
+                "mutable");
+  const auto convert = [this](std::span<const Raw> raws, Attempt& attempt) {
+    std::vector<Record> records;
+    records.reserve(raws.size());
+    for (const Raw& raw : raws) records.push_back(deserialize(raw, attempt));
+    return records;
+  };
+  runWith<Records>(topics, limits, convert, handler, std::move(stop));
+}
+
+template <class K, class V>
+template <class Argument, class Convert, class Handler>
+void ParallelConsumer<K, V>::runWith(const std::vector<std::string>& topics, BatchLimits limits,
+                                     const Convert& convert, const Handler& handler, std::stop_token stop) {
+  const auto handle = [&](std::span<const Raw> raws, Attempt& attempt) {
+    const auto converted = convert(raws, attempt);
+    if constexpr (std::is_invocable_v<const Handler&, Argument, Attempt&>)
+      return handler(Argument(converted), attempt);
+    else
+      return handler(Argument(converted));
+  };
+  static_assert(std::is_void_v<std::invoke_result_t<decltype(handle), std::span<const Raw>, Attempt&>>,
                 "the handler must return nothing: throw to report a failure, or call defer() to finish later");
   const std::stop_callback onStop(std::move(stop), [this] { this->stop(); });
-  if (const std::exception_ptr failure = backend_->run(topics, handle)) std::rethrow_exception(failure);
+  if (const std::exception_ptr failure = backend_->run(topics, limits, handle)) std::rethrow_exception(failure);
 }
 
 template <class K, class V>

@@ -24,9 +24,21 @@ enum class Ordering : std::uint8_t {
 
 /// Retries in memory. They keep the order, so a failing record holds back its key. Threading: value type.
 struct RetryPolicy {
-  int attempts = 5;              ///< including the first; 1 turns these retries off
+  int attempts = 5;              ///< including the first; 1 turns these retries off, except in an outage
   Millis backoff = Millis(100);  ///< the first pause; it doubles with each failure, and varies by 20% either way
   Millis maxBackoff = std::chrono::seconds(30);
+
+  /// A repeated failure counts against a record only if another one has succeeded since its last attempt. While none
+  /// succeeds, one record is tried at a time, with a backoff of up to 5 s. After this time, one of them is given up, and
+  /// the time doubles, up to an hour. If fewer than ten keys are failing, three records are given up without a pause,
+  /// and the first pause is 1 s. 0 makes every failure count, and so do retry topics.
+  Millis outagePause = std::chrono::minutes(5);
+};
+
+/// When a batch is complete; see ParallelConsumer::runBatches(). Threading: value type.
+struct BatchLimits {
+  int maxRecords = 1000;
+  Millis maxWait = Millis(100);  ///< for more records, counted from when the oldest one was read or became due
 };
 
 /// Set the fields that you need, in this order. Threading: value type.
@@ -34,7 +46,7 @@ template <class K, class V>
 struct ParallelOptions {
   Ordering ordering = Ordering::Key;
 
-  /// Maximum number of records that are handled at once.
+  /// Maximum number of records or batches that are handled at once.
   int concurrency = 16;
   /// Number of threads that call the handler. 0 means `concurrency`. Handlers that defer need only a few.
   int threads = 0;

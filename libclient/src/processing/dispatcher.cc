@@ -37,6 +37,11 @@ std::string describeFailure(const PendingRecord& pending, const Outcome& outcome
                    outcome.message);
 }
 
+std::string describeFailure(const Batch& batch, const Outcome& outcome) {
+  const std::string first = describeFailure(*batch.records.front(), outcome);
+  return batch.records.size() == 1 ? first : formatted("a batch of {} records from {}", batch.records.size(), first);
+}
+
 std::exception_ptr processingException(const PendingRecord& pending, std::string message,
                                        const std::exception_ptr& cause) {
   const RecordProcessingException exception({ErrorCode::ProcessingFailed, std::move(message)},
@@ -71,9 +76,9 @@ void Dispatcher::wakePoller() noexcept {
 
 bool Dispatcher::allowsStarts() const noexcept { return !isStopping() && clock_.bootTime() < startLimit_; }
 
-bool Dispatcher::mayStart() const noexcept { return scheduler_.canStart() && allowsStarts(); }
+bool Dispatcher::mayStart() { return scheduler_.canStart() && allowsStarts(); }
 
-void Dispatcher::wakeThreads() noexcept {
+void Dispatcher::wakeThreads() {
   KLAMM_CHECK(!isWakingWorker_ || idleWorkers_ > 0);  // only a waiting worker clears the flag
   // Wake one worker at a time. It takes its record and then wakes the next, so several do not wake up for one record.
   if (idleWorkers_ > 0 && !isWakingWorker_ && mayStart()) {
@@ -105,14 +110,19 @@ SchedulerCounts Dispatcher::counts() const {
   return scheduler_.counts();
 }
 
-PendingRecord* Dispatcher::nextWork(PendingRecord* succeeded) {
+std::string Dispatcher::describeOutage() const {
+  const MutexLock lock(mutex_);
+  return scheduler_.outageSince() ? outageWarning_ : std::string();
+}
+
+Batch* Dispatcher::nextWork(Batch* succeeded) {
   const MutexLock lock(mutex_);
   if (succeeded != nullptr) scheduler_.succeed(*succeeded);
   while (!isClosed_) {
-    PendingRecord* pending = nullptr;
-    if (mayStart()) pending = &scheduler_.start();
+    Batch* batch = nullptr;
+    if (mayStart()) batch = &scheduler_.start();
     wakeThreads();
-    if (pending != nullptr) return pending;
+    if (batch != nullptr) return batch;
     ++idleWorkers_;
     hasWork_.wait(mutex_);
     --idleWorkers_;
@@ -121,11 +131,13 @@ PendingRecord* Dispatcher::nextWork(PendingRecord* succeeded) {
   return nullptr;
 }
 
-PendingRecord* Dispatcher::takeWork() {
+Batch* Dispatcher::takeWork() {
   const MutexLock lock(mutex_);
   if (mayStart()) return &scheduler_.start();
   // Clear the descriptor, or the caller's event loop would spin.
   if (ready_ && std::exchange(isReadySignalled_, false)) ready_->setReadyAt(ReadySignal::kNever);
+  // A batch may have begun to wait for more records.
+  if (scheduler_.takeNeedsPoll()) wakePoller();
   return nullptr;
 }
 
@@ -135,45 +147,61 @@ int Dispatcher::readyDescriptor() {
   return ready_->descriptor();
 }
 
-bool Dispatcher::mayStillStart(const PendingRecord& pending) const noexcept {
+bool Dispatcher::mayStillStart(const Batch& batch) const noexcept {
   const MutexLock lock(mutex_);
-  // The partition may have been revoked or lost since takeWork(), or the consumer may be stopping or out of its
+  // A partition may have been revoked or lost since takeWork(), or the consumer may be paused, stopping or out of its
   // session.
-  return !pending.assignment->isDraining && allowsStarts();
+  return scheduler_.mayStillStart(batch) && allowsStarts();
 }
 
-bool Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) {
+std::pair<std::string, bool> Dispatcher::describeRetry(const std::string& failure, bool halves, bool wasOutage,
+                                                       TimePoint now) {
+  const std::optional<TimePoint> since = scheduler_.outageSince();
+  const bool warns = now >= nextWarning_ || (since && !wasOutage && now >= nextOutageWarning_);
+  if (warns) nextWarning_ = now + kWarningInterval;
+  if (!since) return {failure + (halves ? "; halving it" : "; retrying"), warns};
+
+  if (warns) nextOutageWarning_ = nextWarning_;
+  outageWarning_ = formatted("no record has succeeded for {} s, so one is tried at a time: {}",
+                             (now - *since) / std::chrono::seconds(1), failure);
+  return {outageWarning_, warns};
+}
+
+bool Dispatcher::report(Batch& batch, const Outcome& outcome, const std::exception_ptr& cause) {
+  using FailureAction = Scheduler::FailureAction;
   if (outcome.verdict == detail::Verdict::Succeeded) {
-    with([&](Scheduler& scheduler) { scheduler.succeed(pending); });
+    with([&](Scheduler& scheduler) { scheduler.succeed(batch); });
     return false;
   }
 
-  // Describe the record first. Once the lock below is released, another thread may start it again or free it.
-  const std::string failure = describeFailure(pending, outcome);
+  // Describe the batch first. Once the scheduler has its result, another thread may start it again or free it.
+  const std::string failure = describeFailure(batch, outcome);
+  const PendingRecord& first = *batch.records.front();
   const TimePoint now = clock_.now();
-  bool warns = false;
+  std::pair<std::string, bool> line;
   {
     const MutexLock lock(mutex_);
-    const Scheduler::FailureAction next = scheduler_.fail(pending, outcome, now);
-    const bool endsRun = next == Scheduler::FailureAction::GiveUp && !failure_;
+    const bool wasOutage = scheduler_.outageSince().has_value();
+    const FailureAction next = scheduler_.fail(batch, outcome, now);
+    const bool endsRun = next == FailureAction::GiveUp && !failure_;
     // Blocked means a schema mismatch or a denial by the registry. A dead-letter topic would not help, so run() throws
     // the deserializer's own exception, without that advice.
-    if (next == Scheduler::FailureAction::GiveUp && outcome.verdict == detail::Verdict::Blocked)
+    if (next == FailureAction::GiveUp && outcome.verdict == detail::Verdict::Blocked)
       abortLocked(cause);
-    else if (next == Scheduler::FailureAction::GiveUp)
-      abortLocked(
-          processingException(pending, failure + "; set a dead-letter topic to continue past such records", cause));
+    else if (next == FailureAction::GiveUp)
+      abortLocked(processingException(first, failure + "; set a dead-letter topic to continue past such records", cause));
     wakeThreads();
 
     // Only retries are logged here, and a consumer that is stopping starts none. onForwarded() logs the dead letters.
-    if (next != Scheduler::FailureAction::Retry || isStopping()) return endsRun;
-    warns = now >= nextWarning_;
-    if (warns) nextWarning_ = now + kWarningInterval;
+    // A record that its handler has postponed has not failed.
+    const bool isChosen = outcome.verdict == detail::Verdict::Postponed && outcome.message.empty();
+    if ((next != FailureAction::Retry && next != FailureAction::Halve) || isChosen || isStopping()) return endsRun;
+    line = describeRetry(failure, next == FailureAction::Halve, wasOutage, now);
   }
-  if (warns)
-    log_.warn("{}; retrying", failure);
+  if (line.second)
+    log_.warn("{}", line.first);
   else
-    log_.info("{}; retrying", failure);
+    log_.info("{}", line.first);
   return false;
 }
 

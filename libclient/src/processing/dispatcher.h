@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 #include "base/logging.h"
 #include "base/mutex.h"
@@ -32,16 +33,18 @@ class Dispatcher {
   /// Lets handlers start until this time. The workers check it, because the whole process may have been suspended.
   void startUntil(BootTime limit) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] SchedulerCounts counts() const KLAMM_EXCLUDES(mutex_);
+  /// Returns the warning about the current outage, or an empty string.
+  [[nodiscard]] std::string describeOutage() const KLAMM_EXCLUDES(mutex_);
 
-  /// Reports that `succeeded` has finished, unless it is null, and waits for the next record. Returns null on close().
-  [[nodiscard]] PendingRecord* nextWork(PendingRecord* succeeded) KLAMM_EXCLUDES(mutex_);
+  /// Reports that `succeeded` has finished, unless it is null, and waits for the next batch. Returns null on close().
+  [[nodiscard]] Batch* nextWork(Batch* succeeded) KLAMM_EXCLUDES(mutex_);
   /// These two replace nextWork() for a caller that cannot block; see ParallelBackend::take().
-  [[nodiscard]] PendingRecord* takeWork() KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] Batch* takeWork() KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] int readyDescriptor() KLAMM_EXCLUDES(mutex_);
-  /// Returns true if the handler of a record that was taken some time ago may start now.
-  [[nodiscard]] bool mayStillStart(const PendingRecord& pending) const noexcept KLAMM_EXCLUDES(mutex_);
+  /// Returns true if the handler of a batch that was taken some time ago may start now.
+  [[nodiscard]] bool mayStillStart(const Batch& batch) const noexcept KLAMM_EXCLUDES(mutex_);
   /// Reports any result. `cause` is the handler's exception, if it threw one. Returns true if the run fails with it.
-  bool report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
+  bool report(Batch& batch, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
   /// Waits for a record to forward. Returns nothing on close().
   [[nodiscard]] std::optional<FailedRecord> nextForward() KLAMM_EXCLUDES(mutex_);
   void onForwarded(const FailedRecord& failed, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);
@@ -61,9 +64,12 @@ class Dispatcher {
 
  private:
   [[nodiscard]] bool allowsStarts() const noexcept KLAMM_REQUIRES(mutex_);
-  [[nodiscard]] bool mayStart() const noexcept KLAMM_REQUIRES(mutex_);
-  void wakeThreads() noexcept KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] bool mayStart() KLAMM_REQUIRES(mutex_);
+  void wakeThreads() KLAMM_REQUIRES(mutex_);
   void wakePoller() noexcept KLAMM_REQUIRES(mutex_);
+  /// Returns what to log about a failure that is tried again, and whether as a warning.
+  [[nodiscard]] std::pair<std::string, bool> describeRetry(const std::string& failure, bool halves, bool wasOutage,
+                                                           TimePoint now) KLAMM_REQUIRES(mutex_);
   void abortLocked(std::exception_ptr failure) noexcept KLAMM_REQUIRES(mutex_);
 
   const Clock& clock_;
@@ -84,6 +90,8 @@ class Dispatcher {
   bool isPollerWoken_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isClosed_ KLAMM_GUARDED_BY(mutex_) = false;
   TimePoint nextWarning_ KLAMM_GUARDED_BY(mutex_) = {};
+  TimePoint nextOutageWarning_ KLAMM_GUARDED_BY(mutex_) = {};  ///< an earlier retry must not hide an outage
+  std::string outageWarning_ KLAMM_GUARDED_BY(mutex_);
   std::exception_ptr failure_ KLAMM_GUARDED_BY(mutex_);
 };
 

@@ -14,10 +14,12 @@
 #include "base/clock.h"
 #include "base/state_table.h"
 #include "processing/error_headers.h"
+#include "processing/outage.h"
 
 namespace klamm::processing {
 
 struct Assignment;
+struct Batch;
 
 /// A copy of a record. A view would keep its whole fetch response in memory.
 ///
@@ -44,25 +46,29 @@ struct Outcome {
   detail::Verdict verdict = detail::Verdict::Succeeded;
   std::string exceptionType = {};
   std::string message = {};
+  Duration pause = {};  ///< of a postponed attempt
 };
 
 /// Threading: belongs to the Scheduler. While it is Running or Forwarding, its thread may read `record`, `offset`,
 /// `attempts` and `assignment`.
 struct PendingRecord {
-  enum class State : std::uint8_t { Blocked, Waiting, Ready, Running, Failed, Forwarding };
+  enum class State : std::uint8_t { Blocked, Waiting, Ready, Held, Running, Failed, Forwarding };
   ///     Blocked -> Waiting, Ready   the earlier records of its lane have finished
   ///     Waiting -> Ready            it is due
-  ///     Ready   -> Running          a thread takes it
-  ///     Running -> Waiting, Ready   it is retried in memory, or was put back
+  ///     Blocked, Ready -> Held      it joins a batch
+  ///     Held    -> Running          a thread takes its batch
+  ///     Running -> Held             its batch will run again, whole or in halves
+  ///     Held, Running -> Blocked    it leaves its batch unfinished
   ///     Running -> Failed           it has failed its last attempt in this topic
   ///     Failed  -> Forwarding       it is sent to a retry or dead-letter topic
   ///     Forwarding -> Failed        that topic has not stored it
-  static constexpr StateTable<State, 6> kStates{
+  static constexpr StateTable<State, 7> kStates{
       "PendingRecord",
-      {{State::Blocked, "Blocked", {State::Waiting, State::Ready}},
+      {{State::Blocked, "Blocked", {State::Waiting, State::Ready, State::Held}},
        {State::Waiting, "Waiting", {State::Ready}},
-       {State::Ready, "Ready", {State::Running}},
-       {State::Running, "Running", {State::Waiting, State::Ready, State::Failed}},
+       {State::Ready, "Ready", {State::Held}},
+       {State::Held, "Held", {State::Running, State::Blocked}},
+       {State::Running, "Running", {State::Held, State::Blocked, State::Failed}},
        {State::Failed, "Failed", {State::Forwarding}},
        {State::Forwarding, "Forwarding", {State::Failed}}}};
 
@@ -81,6 +87,9 @@ struct PendingRecord {
   State state = State::Blocked;
   Assignment* assignment = nullptr;
   std::int64_t sequence = 0;  ///< counts the assignment's records, because offsets have gaps
+  std::int64_t arrival = 0;   ///< counts the records of all partitions
+  Failures failures = {};
+  const Batch* batch = nullptr;  ///< while it is Held or Running
   std::list<PendingRecord>::iterator self = {};
   PendingRecord* previousInLane = nullptr;
   PendingRecord* nextInLane = nullptr;

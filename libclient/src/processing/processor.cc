@@ -83,9 +83,14 @@ void Processor::stop(std::optional<Millis> timeout) noexcept {
   wake();
 }
 
+void Processor::setPaused(bool isPaused) {
+  if (!owningProcess_.isCurrent()) throwError(forkedChildError());
+  dispatcher_->with([&](Scheduler& scheduler) { scheduler.suspend(isPaused); });
+}
+
 std::unique_ptr<detail::TakenAttempt> Processor::take() { return takeAttempt(dispatcher_); }
 
-std::exception_ptr Processor::run(const std::vector<std::string>& topics, const Handler& handler) {
+std::exception_ptr Processor::run(const std::vector<std::string>& topics, BatchLimits limits, const Handler& handler) {
   const detail::CancellationGuard noCancel;
   if (!owningProcess_.isCurrent()) return exceptionOf(forkedChildError());
   // A run ends by closing the consumer, so there can be no second one.
@@ -97,7 +102,7 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
   // An error still ends with the last commit. An exception skips it, because the positions may then have passed records
   // that never reached the scheduler.
   dispatcher_->runGuarded([&] {
-    Status status = start(topics, handler);
+    Status status = start(topics, limits, handler);
     while (status && !dispatcher_->isStopping()) status = step();
     if (!status) dispatcher_->abort(exceptionOf(status.error()));
     finish();
@@ -117,7 +122,9 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
   return failure;
 }
 
-Status Processor::start(const std::vector<std::string>& topics, const Handler& handler) {
+Status Processor::start(const std::vector<std::string>& topics, BatchLimits limits, const Handler& handler) {
+  KLAMM_TRY_ASSIGN(limits, checkedLimits(limits));
+  dispatcher_->with([&](Scheduler& scheduler) { scheduler.setBatchLimits(limits); });
   KLAMM_TRY_ASSIGN(stages_, settings_.stagesOf(topics));
   KLAMM_TRY(subscribe({}));
 

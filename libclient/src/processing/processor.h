@@ -24,7 +24,7 @@
 
 namespace klamm::processing {
 
-/// Threading: any thread may call stop(), metrics() and take(). Everything else belongs to the thread in run().
+/// Threading: any thread may call stop(), setPaused(), metrics() and take(). Everything else belongs to the thread in run().
 class Processor final : public detail::ParallelBackend, private RebalanceListener {
  public:
   /// `producer` is null if there are no retry or dead-letter topics.
@@ -33,15 +33,16 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   /// Does nothing in a forked child, or if exit() destroys a static consumer during run().
   static void operator delete(Processor* processor, std::destroying_delete_t);
 
-  std::exception_ptr run(const std::vector<std::string>& topics, const Handler& handler) override;
+  std::exception_ptr run(const std::vector<std::string>& topics, BatchLimits limits, const Handler& handler) override;
   void stop(std::optional<Millis> timeout) noexcept override;
+  void setPaused(bool isPaused) override;
   Metrics metrics() const override;
   std::unique_ptr<detail::TakenAttempt> take() override;
   int readyDescriptor() override { return dispatcher_->readyDescriptor(); }
 
  private:
   void wake() noexcept;
-  [[nodiscard]] Status start(const std::vector<std::string>& topics, const Handler& handler);
+  [[nodiscard]] Status start(const std::vector<std::string>& topics, BatchLimits limits, const Handler& handler);
   /// Creates the topics for failed records whose source exists, and subscribes.
   [[nodiscard]] Status subscribe(const std::set<std::string>& assignedTopics);
   [[nodiscard]] Status step();

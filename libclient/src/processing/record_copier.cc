@@ -70,10 +70,12 @@ std::int32_t RecordCopier::decode(const TopicPartition& partition, const detail:
 }
 
 std::optional<TopicPartition> RecordCopier::admit(const detail::FetchedRecords& fetched, const Log& log) {
+  const TimePoint now = clock_.now();
   for (const detail::PartitionRun& run : fetched.partitions) {
     std::list<PendingRecord> own;
     for (std::size_t i = 0; i < run.count; ++i) own.splice(own.end(), records_, records_.begin());
     const std::int64_t expected = dispatcher_.with([&](Scheduler& scheduler) {
+      scheduler.advance(now);  // a batch waits for more records from this time on
       return scheduler.admit(*run.partition, run.from, run.next.offset, std::move(own));
     });
     if (expected >= 0 && expected != run.from) {

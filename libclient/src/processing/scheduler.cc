@@ -1,32 +1,28 @@
-// Holds the unfinished records of a ParallelConsumer. It decides which one runs next, when a partition pauses, and
-// which offsets to commit. It does no I/O. Any thread runs it, under the Dispatcher's lock. Java's client has no such
-// class.
+// Holds the unfinished records of a ParallelConsumer. It decides what follows the result of a handler, when a partition
+// pauses, and which offsets to commit. Its RunQueue decides which records run next, and its Outage whether a failure is
+// the record's fault. It does no I/O. Any thread runs it, under the Dispatcher's lock. Java's client has no such class.
 //
-// A *lane* chains the records that must run in order: those of one key, or of one partition. A *sequence* numbers the
-// records of one assignment, without the gaps of offsets. A record is *active* while its handler runs, or while it is
-// on its way to a retry or dead-letter topic (it is *forwarded*). A partition that is being given up first *drains*: it
-// starts no record, and the polling thread may wait for its active ones. It is then *abandoned*, and their results are
-// ignored. A partition's *share* is its equal part of the buffer. `needsPoll_` asks to wake the polling thread.
+// A *sequence* numbers the records of one assignment, without the gaps of offsets. A record is *active* while its
+// handler runs, or while it is on its way to a retry or dead-letter topic (it is *forwarded*). A partition that is
+// being given up first *drains*: it starts no record, and the polling thread may wait for its active ones. It is then
+// *abandoned*, and their results are ignored. A partition's *share* is its equal part of the buffer. `needsPoll_` asks
+// to wake the polling thread.
 //
 // Invariants:
-// - Only the first record of a lane runs. Lanes outlast assignments, so this also holds if a partition comes back.
 // - An offset to commit passes neither the consumer's position nor an unfinished record of the current assignment.
-// - `turns_` has each assignment with ready records once. A draining one has no entry there, and none in `timers_`.
+// - Only a record that has failed alone is forwarded.
+// - During an outage, no batch waits, so that the first record of any lane can be the probe.
 // - An abandoned assignment keeps only the records that another thread is using, and is erased with the last of them.
 
 #include "processing/scheduler.h"
 
 #include <algorithm>
-#include <functional>
 
 #include "base/backoff.h"
 #include "base/check.h"
 
 namespace klamm::processing {
 namespace {
-
-/// The pause before a record runs again after the schema registry was unavailable.
-constexpr Duration kPostponement = Millis(1000);
 
 /// A partition is stuck if it takes this long for one of kStuckParts parts of its records, so about a minute for all.
 constexpr Duration kStuckTime = Millis(1000);
@@ -37,7 +33,13 @@ constexpr std::int64_t kMinFetchBytes = 16 * 1024;
 constexpr std::size_t kMaxFailed = 1000;
 constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
 
-bool isDueLater(const PendingRecord* a, const PendingRecord* b) noexcept { return a->due > b->due; }
+bool hasDrainingRecord(const Batch& batch) noexcept {
+  return std::ranges::any_of(batch.records, [](const PendingRecord* pending) { return pending->assignment->isDraining; });
+}
+
+void uncountAttempt(const Batch& batch) noexcept {
+  for (PendingRecord* pending : batch.records) --pending->attempts;
+}
 
 /// The last eighth is for fetches in flight, and for partitions that arrive while the others hold larger shares.
 std::int64_t sumOfShares(const Options& options) noexcept { return options.maxBufferedBytes / 8 * 7; }
@@ -90,22 +92,26 @@ TopicPartitions Scheduler::assigned() const {
 }
 
 void Scheduler::drain(const TopicPartitions& partitions) {
+  bool isAnyNew = false;
   for (const TopicPartition& partition : partitions) {
     Assignment* assignment = find(partition);
     // A partition is drained again just before it is abandoned. Its active records must not count twice.
     if (assignment == nullptr || assignment->isDraining) continue;
     assignment->isDraining = true;
-    assignment->ready.clear();
     activeInDraining_ += assignment->active;
+    isAnyNew = true;
   }
-  std::erase_if(turns_, [](const Assignment* assignment) { return assignment->isDraining; });
-  std::erase_if(timers_, [](const PendingRecord* pending) { return pending->assignment->isDraining; });
-  std::make_heap(timers_.begin(), timers_.end(), isDueLater);
+  if (isAnyNew) queue_.dropDraining();
 }
 
 std::vector<std::stop_source> Scheduler::abandon() {
+  // A handler that is told to stop may skip any record of its batch, so the result counts for none of them.
   std::vector<std::stop_source> stops;
-  stops.reserve(current_.size());
+  for (Batch& batch : queue_.running()) {
+    if (!hasDrainingRecord(batch)) continue;
+    batch.isAbandoned = true;
+    stops.push_back(batch.stop);
+  }
   counts_.abandoned += std::exchange(activeInDraining_, 0);
 
   // The records in `failed_` are about to be removed. And the consumer cannot resume a partition that it has given up.
@@ -119,7 +125,6 @@ std::vector<std::stop_source> Scheduler::abandon() {
     current_.erase(assignment.partition);
     assignment.isAbandoned = true;
     if (assignment.paused) --counts_.paused;
-    stops.push_back(assignment.stop);
 
     // A handler or the forwarder still points to a running or forwarding record, so that one stays until its result.
     for (auto next = assignment.unfinished.begin(); next != assignment.unfinished.end();) {
@@ -169,7 +174,7 @@ std::int64_t Scheduler::admit(const TopicPartition& partition, std::int64_t from
     assignment->bytes += pending.bytes;
     counts_.bytes += pending.bytes;
     ++counts_.buffered;
-    joinLane(pending);
+    queue_.add(pending);
   }
   return std::exchange(assignment->nextOffset, to);
 }
@@ -246,64 +251,29 @@ void Scheduler::reviewPause(Assignment& assignment) {
   maybeResume(assignment);
 }
 
+// ---- time -----------------------------------------------------------------------------------------------------------
+
+TimePoint Scheduler::nextDue() const noexcept {
+  const bool awaitsProbe = outage_.isOn() && outage_.nextProbe() > queue_.now();
+  return std::min(queue_.nextDue(), awaitsProbe ? outage_.nextProbe() : TimePoint::max());
+}
+
 TimePoint Scheduler::advance(TimePoint now) {
-  now_ = std::max(now_, now);
-  while (!timers_.empty() && timers_.front()->due <= now_) {
-    std::pop_heap(timers_.begin(), timers_.end(), isDueLater);
-    PendingRecord& pending = *timers_.back();
-    timers_.pop_back();
-    makeReady(pending);
-  }
-  return timers_.empty() ? TimePoint::max() : timers_.front()->due;
+  queue_.advance(now);
+  pollAt_ = nextDue();
+  return pollAt_;
 }
 
-// ---- lanes and queues -----------------------------------------------------------------------------------------------
-
-void Scheduler::joinLane(PendingRecord& pending) {
-  if (pending.lane != PendingRecord::kNoLane) pending.previousInLane = std::exchange(laneEnds_[pending.lane], &pending);
-  if (pending.previousInLane != nullptr)
-    pending.previousInLane->nextInLane = &pending;
-  else
-    release(pending);
-}
-
-PendingRecord* Scheduler::leaveLane(PendingRecord& pending) noexcept {
-  // A record that finishes is the first of its lane, but abandon() also removes records from the middle and the end.
-  PendingRecord* const previous = pending.previousInLane;
-  PendingRecord* const next = pending.nextInLane;
-  if (previous != nullptr) previous->nextInLane = next;
-  if (next != nullptr)
-    next->previousInLane = previous;
-  else if (previous != nullptr)
-    laneEnds_.find(pending.lane)->second = previous;
-  else
-    laneEnds_.erase(pending.lane);
-  return previous == nullptr ? next : nullptr;
-}
-
-/// Lets the first record of a lane run as soon as it is due.
-void Scheduler::release(PendingRecord& pending) {
-  // A record of a draining partition must not start. It gets no timer either, and waits for abandon() to remove it.
-  if (pending.due <= now_ && !pending.assignment->isDraining) {
-    makeReady(pending);
-    return;
-  }
-  PendingRecord::kStates.move(pending.state, PendingRecord::State::Waiting);
-  if (pending.assignment->isDraining) return;
-  timers_.push_back(&pending);
-  std::push_heap(timers_.begin(), timers_.end(), isDueLater);
+bool Scheduler::takeNeedsPoll() noexcept {
   // The polling thread runs the timers, and may be sleeping until a later time.
-  if (timers_.front() == &pending) needsPoll_ = true;
+  if (const TimePoint due = nextDue(); due < pollAt_) {
+    pollAt_ = due;
+    needsPoll_ = true;
+  }
+  return std::exchange(needsPoll_, false);
 }
 
-void Scheduler::makeReady(PendingRecord& pending) {
-  PendingRecord::kStates.move(pending.state, PendingRecord::State::Ready);
-  auto& ready = pending.assignment->ready;
-  ready.push_back({pending.sequence, &pending});
-  std::push_heap(ready.begin(), ready.end(), std::greater());
-  // With more ready records, the assignment is in `turns_` already.
-  if (ready.size() == 1) turns_.push_back(pending.assignment);
-}
+// ---- ending a record ------------------------------------------------------------------------------------------------
 
 void Scheduler::deactivate(Assignment& assignment) noexcept {
   KLAMM_CHECK(assignment.active > 0);
@@ -315,14 +285,14 @@ void Scheduler::deactivate(Assignment& assignment) noexcept {
 }
 
 void Scheduler::remove(PendingRecord& pending) {
-  PendingRecord* const successor = leaveLane(pending);
+  queue_.remove(pending);
+  outage_.forget(pending.failures);
   Assignment& assignment = *pending.assignment;
   assignment.bytes -= pending.bytes;
   counts_.bytes -= pending.bytes;
   KLAMM_CHECK(0 <= assignment.bytes && assignment.bytes <= counts_.bytes);
   --counts_.buffered;
   removed_.splice(removed_.end(), assignment.unfinished, pending.self);
-  if (successor != nullptr) release(*successor);
 }
 
 void Scheduler::finish(PendingRecord& pending, std::int64_t& total) {
@@ -346,81 +316,139 @@ void Scheduler::finish(PendingRecord& pending, std::int64_t& total) {
 
 // ---- handlers -------------------------------------------------------------------------------------------------------
 
-bool Scheduler::canStart() const noexcept {
+bool Scheduler::canStart() {
   // If handlers fail faster than the forwarder sends, they must wait, or the error messages in `failed_` would pile up.
-  return !turns_.empty() && counts_.running < options_.concurrency && failed_.size() < kMaxFailed;
+  if (isSuspended_ || std::ssize(queue_.running()) >= options_.concurrency || failed_.size() >= kMaxFailed) return false;
+  if (outage_.isOn()) return outage_.nextProbe() <= queue_.now() && queue_.hasProbe();
+  return queue_.hasBatch();
 }
 
-PendingRecord& Scheduler::start() {
-  Assignment& assignment = *turns_.front();
-  KLAMM_CHECK(!assignment.isDraining);
-  auto& ready = assignment.ready;
-  // A partition with more ready records goes to the back of the queue, so that it cannot starve the others.
-  if (ready.size() > 1) turns_.push_back(&assignment);
-  turns_.pop_front();
-  std::pop_heap(ready.begin(), ready.end(), std::greater());
-  PendingRecord& pending = *ready.back().pending;
-  ready.pop_back();
-  KLAMM_CHECK(pending.previousInLane == nullptr);
-  PendingRecord::kStates.move(pending.state, PendingRecord::State::Running);
-  ++pending.attempts;
-  ++assignment.active;
-  ++counts_.running;
-  return pending;
+Batch& Scheduler::start() {
+  Batch& batch = outage_.isOn() ? queue_.takeProbe(outage_.mayGiveUp(queue_.now())) : queue_.takeBatch();
+  if (batch.isProbe) outage_.startProbe(queue_.now());
+  for (PendingRecord* pending : batch.records) {
+    ++pending->attempts;
+    ++pending->assignment->active;
+    batch.number = std::max(batch.number, pending->attempts);
+  }
+  counts_.running += std::ssize(batch.records);
+  return batch;
 }
 
-void Scheduler::succeed(PendingRecord& pending) {
-  --counts_.running;
-  finish(pending, counts_.processed);
-}
+bool Scheduler::mayStillStart(const Batch& batch) const noexcept { return !isSuspended_ && !hasDrainingRecord(batch); }
 
-void Scheduler::putBack(PendingRecord& pending) {
-  if (pending.assignment->isAbandoned) {
-    succeed(pending);  // only frees it
+void Scheduler::succeed(Batch& batch) {
+  if (batch.isAbandoned) {
+    putBack(batch);
     return;
   }
-  --counts_.running;
-  --pending.attempts;
-  deactivate(*pending.assignment);
-  release(pending);
+  counts_.running -= std::ssize(batch.records);
+  outage_.onSuccess();
+  for (PendingRecord* pending : batch.records) finish(*pending, counts_.processed);
+  queue_.end(batch);
 }
 
-Scheduler::FailureAction Scheduler::retryAfter(PendingRecord& pending, Duration pause, TimePoint now) {
-  now_ = std::max(now_, now);
-  pending.due = now + pause;
-  ++counts_.retries;
-  deactivate(*pending.assignment);
-  release(pending);
-  return FailureAction::Retry;
+void Scheduler::putBack(Batch& batch) {
+  counts_.running -= std::ssize(batch.records);
+  uncountAttempt(batch);
+  if (batch.isProbe) outage_.cancelProbe();
+  std::erase_if(batch.records, [this](PendingRecord* pending) {
+    const bool isAbandoned = pending->assignment->isAbandoned;
+    if (isAbandoned) finish(*pending, counts_.processed);  // only frees it
+    return isAbandoned;
+  });
+  runAgain(batch, queue_.now());
 }
 
-Scheduler::FailureAction Scheduler::fail(PendingRecord& pending, const Outcome& outcome, TimePoint now) {
-  Assignment& assignment = *pending.assignment;
-  if (assignment.isAbandoned) {
-    succeed(pending);  // only frees it
+void Scheduler::runAgain(Batch& batch, TimePoint due, bool halves) {
+  for (PendingRecord* pending : batch.records) deactivate(*pending->assignment);
+  if (batch.records.size() <= 1 || batch.isAbandoned || outage_.isOn() || hasDrainingRecord(batch))
+    queue_.disband(batch, due);
+  else if (halves)
+    queue_.halve(batch);
+  else
+    queue_.hold(batch, due);
+}
+
+Duration Scheduler::backoffAfter(int failures) {
+  return ExponentialBackoff{options_.retry.backoff, options_.retry.maxBackoff}.after(failures, random_);
+}
+
+Scheduler::FailureAction Scheduler::fail(Batch& batch, const Outcome& outcome, TimePoint now) {
+  queue_.advance(now);
+  if (batch.isAbandoned) {
+    putBack(batch);
     return FailureAction::Ignore;
   }
-  --counts_.running;
+  counts_.running -= std::ssize(batch.records);
 
-  // The schema registry is unavailable. The attempt does not count, or an outage would turn good records into dead
-  // letters.
+  // A rejection says nothing about an outage, so the next probe need not wait.
+  const bool isRejected = outcome.verdict == detail::Verdict::Rejected;
+  if (batch.isProbe && isRejected) outage_.cancelProbe();
+  if (batch.isProbe && !isRejected) outage_.failProbe(now, random_);
+
   if (outcome.verdict == detail::Verdict::Postponed) {
-    --pending.attempts;
-    return retryAfter(pending, kPostponement, now);
+    uncountAttempt(batch);
+    counts_.retries += std::ssize(batch.records);
+    runAgain(batch, now + outcome.pause);
+    return FailureAction::Retry;
   }
+
+  // Blocked means a schema mismatch or a denial by the registry, so the records may be good and must not move. No commit
+  // passes them, and the run ends.
+  if (outcome.verdict == detail::Verdict::Blocked) {
+    runAgain(batch, TimePoint::max());
+    return FailureAction::GiveUp;
+  }
+  return batch.records.size() > 1 ? failBatch(batch, isRejected, now) : failRecord(batch, outcome, now);
+}
+
+Scheduler::FailureAction Scheduler::failBatch(Batch& batch, bool isRejected, TimePoint now) {
+  // The handler may not have seen a rejected batch, if one of its records cannot be deserialized.
+  if (isRejected) {
+    uncountAttempt(batch);
+    runAgain(batch, now, /*halves=*/true);
+    return FailureAction::Halve;
+  }
+
+  // Each key counts as failing. Otherwise the first record that halving isolates in an outage would seem to be the only
+  // one, and would be given up.
+  for (PendingRecord* pending : batch.records) {
+    if (pending->previousInLane == nullptr) outage_.note(pending->failures, now);
+  }
+  counts_.retries += std::ssize(batch.records);
+  ++batch.failures;
+  const bool halves = batch.failures >= options_.retry.attempts;
+  runAgain(batch, halves ? now : now + backoffAfter(batch.failures), halves);
+  return halves ? FailureAction::Halve : FailureAction::Retry;
+}
+
+Scheduler::FailureAction Scheduler::failRecord(Batch& batch, const Outcome& outcome, TimePoint now) {
+  PendingRecord& pending = *batch.records.front();
+  Assignment& assignment = *pending.assignment;
 
   // A rejected record gets no retry. One from a retry topic gets a single attempt there, and then moves on.
   const bool mayRetry = outcome.verdict == detail::Verdict::Failed;
-  if (mayRetry && !assignment.stage->isRetry() && pending.attempts < options_.retry.attempts) {
-    const ExponentialBackoff backoff{options_.retry.backoff, options_.retry.maxBackoff};
-    return retryAfter(pending, backoff.after(pending.attempts, random_), now);
+  if (mayRetry && !assignment.stage->isRetry()) {
+    const bool wasOutage = outage_.isOn();
+    // With one attempt, any bad record in a backlog would otherwise wait for the others.
+    const std::int64_t untried = pending.attempts > 1 ? queue_.countUntried(Outage::kManyRecords) : 0;
+    if (!outage_.judge(pending.failures, untried, now)) {
+      if (outage_.isOn() && !wasOutage) queue_.dissolve();
+      ++counts_.retries;
+      // The probes have their own backoff. With this one too, a key would still wait after the outage.
+      runAgain(batch, outage_.isOn() ? now : now + backoffAfter(pending.failures.total()));
+      return FailureAction::Retry;
+    }
   }
 
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Failed);
+  pending.batch = nullptr;
+  outage_.forget(pending.failures);
+  queue_.end(batch);
+  // A record with no topic to go to stays unfinished. No commit passes it, and the run ends.
   const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;
-  // Blocked means a schema mismatch or a denial by the registry, so the record may be good and must not move. It stays
-  // unfinished, as does a record with no topic to go to. No commit passes it, and the run ends.
-  if (outcome.verdict == detail::Verdict::Blocked || (retry == nullptr && options_.deadLetterTopic.empty())) {
+  if (retry == nullptr && options_.deadLetterTopic.empty()) {
     deactivate(assignment);
     return FailureAction::GiveUp;
   }
@@ -511,7 +539,7 @@ std::vector<std::pair<TopicPartition, std::int64_t>> Scheduler::blockingOffsets(
 
 SchedulerCounts Scheduler::counts() const noexcept {
   SchedulerCounts counts = counts_;
-  counts.waiting = std::ssize(timers_);
+  counts.waiting = queue_.countWaiting();
   counts.assigned = std::ssize(current_);
   return counts;
 }

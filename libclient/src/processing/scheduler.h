@@ -3,70 +3,25 @@
 
 #include <klamm/record.h>
 
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <list>
 #include <map>
 #include <memory>
-#include <memory_resource>
 #include <optional>
 #include <stop_token>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/random.h"
+#include "processing/assignment.h"
+#include "processing/outage.h"
 #include "processing/pending_record.h"
+#include "processing/run_queue.h"
 #include "processing/settings.h"
 
 namespace klamm::processing {
-
-/// Copies the sequence, so that ordering a heap does not read the records. Threading: value type.
-struct ReadyRecord {
-  std::int64_t sequence = 0;
-  PendingRecord* pending = nullptr;
-  friend auto operator<=>(const ReadyRecord&, const ReadyRecord&) = default;
-};
-
-/// A partition, from the time that it is assigned until it is abandoned. If the partition comes back, it gets a new
-/// Assignment, so a late result cannot be mistaken for that of the same offset's new delivery.
-/// Threading: belongs to the Scheduler. The first four members never change.
-struct Assignment {
-  TopicPartition partition = {};
-  std::shared_ptr<const Stage> stage = {};
-  std::uint64_t number = 0;
-  std::stop_source stop = {};
-
-  bool isDraining = false;   ///< no further record starts
-  bool isAbandoned = false;  ///< results no longer count
-  std::list<PendingRecord> unfinished = {};
-  std::vector<ReadyRecord> ready = {};  ///< a heap with the lowest sequence on top
-  std::int64_t bytes = 0;
-  std::int64_t active = 0;  ///< records that are running, or on their way to another topic
-
-  /// While the partition is paused: it resumes when its bytes and uncommitted records have fallen this low.
-  struct ResumeThreshold {
-    std::int64_t bytes = INT64_MAX;
-    std::int64_t uncommitted = INT64_MAX;
-    std::int64_t refusedBytes = 0;  ///< the size of the record that did not fit
-  };
-  std::optional<ResumeThreshold> paused = {};
-
-  /// How many records had finished at `progressAt`, when grantFetch() last saw enough progress.
-  std::int64_t finished = -1;
-  TimePoint progressAt = {};
-
-  std::int64_t nextOffset = -1;
-  std::int64_t nextSequence = 0;
-  std::int64_t sentSequence = 0;  ///< of the last commit that was started
-  std::int64_t committedSequence = 0;
-  std::int64_t committedOffset = -1;
-  /// The position jumped back to `rewoundTo` just before the record `rewoundAt`. Earlier offsets belong to another log.
-  std::int64_t rewoundAt = 0;
-  std::int64_t rewoundTo = 0;
-};
 
 /// What a partition may still add to the buffer. Threading: value type.
 struct Capacity {
@@ -129,11 +84,10 @@ struct SchedulerCounts {
   std::int64_t abandoned = 0;
 };
 
-/// A pure core. Partitions take turns, and each starts its lowest offset whose lane is free, so that commits advance.
-/// Threading: not synchronized.
+/// A pure core. Threading: not synchronized.
 class Scheduler {
  public:
-  Scheduler(Options options, Random& random) : options_(std::move(options)), random_(random) {}
+  Scheduler(Options options, Random& random) : options_(std::move(options)), random_(random), outage_(options_) {}
 
   // Partitions. Calls ignore those that are not assigned.
   void assign(const TopicPartition& partition, std::shared_ptr<const Stage> stage);
@@ -143,7 +97,7 @@ class Scheduler {
   /// Returns true if the draining partitions have no active records.
   [[nodiscard]] bool isDrained() const noexcept { return activeInDraining_ == 0; }
   /// Removes the draining partitions. Their running records keep their lanes until they end. The caller must stop the
-  /// returned sources.
+  /// returned sources, which are those of the batches with such records.
   [[nodiscard]] std::vector<std::stop_source> abandon();
 
   // Input.
@@ -163,15 +117,23 @@ class Scheduler {
   /// Makes due records ready. Returns when the next one is due.
   TimePoint advance(TimePoint now);
 
-  // Handlers. A PendingRecord stays valid from start() until its result.
-  [[nodiscard]] bool canStart() const noexcept;
-  [[nodiscard]] PendingRecord& start();
-  void succeed(PendingRecord& pending);
+  // Handlers. A Batch and its records stay valid from start() until its result.
+  void setBatchLimits(BatchLimits limits) noexcept { queue_.setLimits(limits); }
+  /// Holds back all handlers, for the application. It is unrelated to the pause of a full partition.
+  void suspend(bool isSuspended) noexcept { isSuspended_ = isSuspended; }
+  [[nodiscard]] bool canStart();
+  /// Needs canStart().
+  [[nodiscard]] Batch& start();
+  /// Returns true if a batch that was started some time ago may still go to its handler.
+  [[nodiscard]] bool mayStillStart(const Batch& batch) const noexcept;
+  void succeed(Batch& batch);
   /// Undoes start().
-  void putBack(PendingRecord& pending);
-  enum class FailureAction : std::uint8_t { Ignore, Retry, DeadLetter, GiveUp };
-  /// A retry is in memory or through a topic. After GiveUp, the record stays unfinished and keeps its lane.
-  [[nodiscard]] FailureAction fail(PendingRecord& pending, const Outcome& outcome, TimePoint now);
+  void putBack(Batch& batch);
+  enum class FailureAction : std::uint8_t { Ignore, Retry, Halve, DeadLetter, GiveUp };
+  /// A retry is in memory or through a topic. After GiveUp, the records stay unfinished and keep their lanes.
+  [[nodiscard]] FailureAction fail(Batch& batch, const Outcome& outcome, TimePoint now);
+  /// Returns when the failures began, if there is an outage.
+  [[nodiscard]] std::optional<TimePoint> outageSince() const noexcept { return outage_.since(); }
 
   // Retry and dead-letter topics. A PendingRecord stays valid from startForward() until its result.
   [[nodiscard]] bool canForward() const noexcept;
@@ -194,19 +156,19 @@ class Scheduler {
   void onCommitted(const std::vector<Commit::Progress>& progress, const OffsetMap& stored);
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
-  [[nodiscard]] bool takeNeedsPoll() noexcept { return std::exchange(needsPoll_, false); }
+  [[nodiscard]] bool takeNeedsPoll() noexcept;
   /// Returns the offset of each partition's oldest unfinished record if its handler is running, and otherwise -1.
   [[nodiscard]] std::vector<std::pair<TopicPartition, std::int64_t>> blockingOffsets() const;
   [[nodiscard]] SchedulerCounts counts() const noexcept;
 
  private:
   [[nodiscard]] Assignment* find(const TopicPartition& partition) const;
-  void joinLane(PendingRecord& pending);
-  /// Returns the record that becomes the first of the lane, if any.
-  [[nodiscard]] PendingRecord* leaveLane(PendingRecord& pending) noexcept;
-  void release(PendingRecord& pending);
-  FailureAction retryAfter(PendingRecord& pending, Duration pause, TimePoint now);
-  void makeReady(PendingRecord& pending);
+  [[nodiscard]] TimePoint nextDue() const noexcept;
+  [[nodiscard]] FailureAction failBatch(Batch& batch, bool isRejected, TimePoint now);
+  [[nodiscard]] FailureAction failRecord(Batch& batch, const Outcome& outcome, TimePoint now);
+  /// Lets the batch run again at `due`, or its halves.
+  void runAgain(Batch& batch, TimePoint due, bool halves = false);
+  [[nodiscard]] Duration backoffAfter(int failures);
   void deactivate(Assignment& assignment) noexcept;
   /// Removes a record that has ended, and counts it in `total` unless it was abandoned.
   void finish(PendingRecord& pending, std::int64_t& total);
@@ -216,14 +178,13 @@ class Scheduler {
 
   const Options options_;
   Random& random_;
-  TimePoint now_ = {};
+  RunQueue queue_;
+  Outage outage_;
+  bool isSuspended_ = false;
+  TimePoint pollAt_ = TimePoint::max();  ///< when the polling thread will call advance()
   std::uint64_t lastNumber_ = 0;
   std::map<std::uint64_t, Assignment> assignments_;  ///< by number; includes abandoned ones with active records
   std::map<TopicPartition, Assignment*> current_;
-  std::pmr::unsynchronized_pool_resource laneMemory_;
-  std::pmr::unordered_map<std::uint64_t, PendingRecord*> laneEnds_{&laneMemory_};
-  std::deque<Assignment*> turns_;       ///< those that have ready records
-  std::vector<PendingRecord*> timers_;  ///< a heap of the waiting records
   std::deque<FailedRecord> failed_;
   std::list<PendingRecord> removed_;
   std::int64_t forwardingBytes_ = 0;

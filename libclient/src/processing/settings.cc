@@ -40,6 +40,7 @@ Status checkDurations(Options& options) {
   Problems problems;
   problems.add(limitDuration(options.retry.backoff, "the backoff"));
   problems.add(limitDuration(options.retry.maxBackoff, "the max backoff"));
+  problems.add(limitDuration(options.retry.outagePause, "the outage pause"));
   problems.add(limitDuration(options.delay, "the delay"));
   problems.add(limitDuration(options.drainTimeout, "the drain timeout"));
   problems.add(require(options.sessionTimeout > Millis(0), "the session timeout must be 1 ms or more"));
@@ -113,6 +114,12 @@ Millis classicSessionTimeout(const Config& consumer) {
 }
 
 }  // namespace
+
+Result<BatchLimits> checkedLimits(BatchLimits limits) {
+  KLAMM_TRY(require(limits.maxRecords > 0, "the max records of a batch must be 1 or more"));
+  KLAMM_TRY(limitDuration(limits.maxWait, "the max wait of a batch"));
+  return limits;
+}
 
 Result<Settings> Settings::from(const Config& given, Options options) {
   client::CheckedConfig checked(withoutProducerTuning(given));

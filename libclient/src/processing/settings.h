@@ -28,6 +28,9 @@ struct Stage {
 
 using Stages = std::map<std::string, std::shared_ptr<const Stage>>;
 
+/// Returns the limits with a time that cannot overflow.
+[[nodiscard]] Result<BatchLimits> checkedLimits(BatchLimits limits);
+
 /// Threading: immutable.
 struct Settings {
   Options options = {};  ///< with `threads` set, and with durations that cannot overflow

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <stdexcept>
+
 #include "processing/record_copier.h"
 #include "support/fixtures/state_chart.h"
 
@@ -34,12 +36,16 @@ class Scheduling : public testing::Test {
     if (commit.offsets.contains(first)) committed_ = commit.offsets.at(first).offset;
     return committed_;
   }
+  Batch& start() {
+    if (!scheduler_->canStart()) throw std::logic_error("no record can start");
+    return scheduler_->start();
+  }
   std::string runAll() {
     std::string offsets;
     while (scheduler_->canStart()) {
-      PendingRecord& pending = scheduler_->start();
-      offsets += std::to_string(pending.offset);
-      scheduler_->succeed(pending);
+      Batch& batch = scheduler_->start();
+      offsets += std::to_string(batch.records.front()->offset);
+      scheduler_->succeed(batch);
     }
     return offsets;
   }
@@ -63,7 +69,7 @@ TEST_F(Scheduling, TheChartMatchesTheTable) {
 TEST_F(Scheduling, ARetryHoldsBackOnlyItsKey) {
   Scheduler& scheduler = make({});
   add(first, 0, "abab");
-  EXPECT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::Retry);
+  EXPECT_EQ(scheduler.fail(start(), failure, now), FailureAction::Retry);
   scheduler.advance(now + 79ms);
   EXPECT_EQ(runAll(), "13");
   EXPECT_EQ(commit(), 0);
@@ -75,7 +81,7 @@ TEST_F(Scheduling, ARetryHoldsBackOnlyItsKey) {
 TEST_F(Scheduling, AStaleResultFreesItsKeyButDoesNotFinishTheNewDelivery) {
   Scheduler& scheduler = make({});
   add(first, 7, "aa");
-  PendingRecord& stale = scheduler.start();
+  Batch& stale = start();
   scheduler.drain({first});
   EXPECT_EQ(scheduler.abandon().size(), 1U);
   scheduler.assign(first, stage);
@@ -92,7 +98,7 @@ TEST_F(Scheduling, ARevocationDropsQueuedWorkAndWaitsForRunningWork) {
   Scheduler& scheduler = make({});
   add(first, 0, "aab");
   add(second, 5, "c");
-  PendingRecord& running = scheduler.start();
+  Batch& running = start();
   scheduler.drain({first});
   EXPECT_FALSE(scheduler.isDrained());
   scheduler.succeed(running);
@@ -104,7 +110,7 @@ TEST_F(Scheduling, ARevocationDropsQueuedWorkAndWaitsForRunningWork) {
 TEST_F(Scheduling, ReadingStopsAtAFixedDistanceFromTheCommittedOffset) {
   Scheduler& scheduler = make({.maxUncommittedRecords = 4});
   add(first, 5, "abcd");
-  PendingRecord& stuck = scheduler.start();
+  Batch& stuck = start();
   EXPECT_EQ(runAll(), "678");
   EXPECT_EQ(commit(), 5);
   EXPECT_TRUE(scheduler.pauseIfFull(first, 1));
@@ -136,7 +142,7 @@ TEST_F(Scheduling, AHotKeyFillsOnlyItsPartitionsShare) {
 TEST_F(Scheduling, AStuckRecordDoesNotKeepItsPartitionPausedWhenThereIsRoom) {
   Scheduler& scheduler = make({.maxBufferedBytes = 900});
   add(first, 0, "a");
-  static_cast<void>(scheduler.start());
+  start();
   EXPECT_TRUE(scheduler.capacity(first).fits(600));  // more than its share
   add(second, 0, "bbbbbbbb");
   EXPECT_TRUE(scheduler.pauseIfFull(first, 100));
@@ -149,7 +155,7 @@ TEST_F(Scheduling, ADeadLetterIsFinishedOnlyByItsAcknowledgement) {
   Scheduler& scheduler = make({.retry = {.attempts = 1}, .deadLetterTopic = "dead"});
   add(first, 0, "aa");
   for (const bool isStored : {true, false}) {
-    ASSERT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::DeadLetter);
+    ASSERT_EQ(scheduler.fail(start(), failure, now), FailureAction::DeadLetter);
     PendingRecord& pending = *scheduler.startForward().pending;
     EXPECT_EQ(commit(), pending.offset);
     EXPECT_FALSE(scheduler.canStart());
@@ -187,8 +193,8 @@ TEST_F(Scheduling, FetchedBatchesStopFurtherFetchesAndOnlyAStuckPartitionLosesTh
   const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
   EXPECT_EQ(grant(0s).partitionBytes, 0);
   EXPECT_FALSE(grant(999ms).discard);
-  scheduler.succeed(scheduler.start());
-  static_cast<void>(scheduler.start());
+  scheduler.succeed(start());
+  start();
   EXPECT_FALSE(grant(6s).discard) << "a record has finished";
   EXPECT_EQ(grant(7s).discard, first);
 }
@@ -199,8 +205,8 @@ TEST_F(Scheduling, AStuckPartitionMakesRoomEvenIfItKeepsTheWorkersBusy) {
   ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
   const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
   EXPECT_FALSE(grant(0s).discard);
-  EXPECT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::Retry);
-  static_cast<void>(scheduler.start());
+  EXPECT_EQ(scheduler.fail(start(), failure, now), FailureAction::Retry);
+  start();
   EXPECT_EQ(grant(1s).discard, first);
   add(second, 0, "efgh");
   ASSERT_TRUE(scheduler.pauseIfFull(second, 100));
@@ -211,10 +217,10 @@ TEST_F(Scheduling, APartitionThatOnlyCrawlsMakesRoomForTheOthers) {
   Scheduler& scheduler = make({.maxBufferedBytes = 40000});
   add(first, 0, std::string(200, 'a'));
   ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
-  PendingRecord& pending = scheduler.start();
+  Batch& pending = start();
   EXPECT_FALSE(scheduler.grantFetch({{first, 20000}}, 1, now).discard);
   scheduler.succeed(pending);
-  static_cast<void>(scheduler.start());
+  start();
   EXPECT_EQ(scheduler.grantFetch({{first, 20000}}, 1, now + 1s).discard, first);
 }
 

@@ -225,16 +225,21 @@ template <class K, class V>
 class TracedDeferral final : public DeferredState {
  public:
   TracedDeferral(DeferredAttempt original, RecordSpan span) : original_(std::move(original)), span_(std::move(span)) {}
-  ~TracedDeferral() override { finish(Verdict::Failed, "the deferred attempt was destroyed without a result"); }
+  ~TracedDeferral() override { finish(Verdict::Failed, "the deferred attempt was destroyed without a result", {}); }
 
-  void finish(Verdict verdict, std::string_view reason) noexcept override {
+  void finish(Verdict verdict, std::string_view reason, Millis pause) noexcept override {
     if (isFinished_.exchange(true)) return;
-    if (verdict != Verdict::Succeeded) span_.fail(verdict == Verdict::Rejected ? "rejected" : "failed");
+    if (verdict == Verdict::Postponed)
+      span_.get().AddEvent("postponed");
+    else if (verdict != Verdict::Succeeded)
+      span_.fail(verdict == Verdict::Rejected ? "rejected" : "failed");
     arrive();  // first, so that the span has ended when run() returns
     if (verdict == Verdict::Succeeded)
       original_.succeed();
     else if (verdict == Verdict::Rejected)
       original_.reject(reason);
+    else if (verdict == Verdict::Postponed)
+      original_.postpone(pause);
     else
       original_.fail(reason);
   }
@@ -270,7 +275,12 @@ class TracedAttempt final : public Attempt {
   void reject(std::string_view reason) override {
     original_.reject(reason);
     span_.fail("rejected");
-    isRejected_ = true;
+    hasDecided_ = true;
+  }
+  void postpone(Millis pause) override {
+    original_.postpone(pause);
+    span_.get().AddEvent("postponed");
+    hasDecided_ = true;
   }
   DeferredAttempt defer() override {
     if (!deferral_) deferral_ = std::make_shared<TracedDeferral>(original_.defer(), span_);
@@ -279,7 +289,7 @@ class TracedAttempt final : public Attempt {
 
   /// Call it only inside a catch block.
   void noteException() const noexcept {
-    if (isRejected_) return;
+    if (hasDecided_) return;
     try {
       throw;
     } catch (const KafkaException& thrown) {
@@ -294,7 +304,7 @@ class TracedAttempt final : public Attempt {
   const RecordSpan span_;
   const ContextToken active_;
   std::shared_ptr<TracedDeferral> deferral_;
-  bool isRejected_ = false;
+  bool hasDecided_ = false;  ///< the handler has rejected or postponed its record
 };
 
 }  // namespace klamm::detail

@@ -23,16 +23,17 @@ STRICT = {"ordering": "partition", "attempts": 1, "dead_letter_topic": "dead"}  
 both = pytest.mark.parametrize("kind", [klamm.ParallelConsumer, klamm.aio.ParallelConsumer], ids=["threads", "tasks"])
 
 
-def run(consumer, handler):
-    """Runs either kind of consumer on topic t, with a plain function."""
+def run(consumer, handler, **limits):
+    """Runs either kind of consumer on topic t, with a plain function. With limits, that gets batches."""
+    start = consumer.run_batches if limits else consumer.run
 
     async def as_coroutine(record):
         await asyncio.sleep(0)
         return handler(record)
 
     if isinstance(consumer, klamm.ParallelConsumer):
-        return consumer.run(["t"], handler)
-    asyncio.run(consumer.run(["t"], as_coroutine))
+        return start(["t"], handler, **limits)
+    asyncio.run(start(["t"], as_coroutine, **limits))
 
 
 def metric(consumer, name):
@@ -81,6 +82,77 @@ def test_retries_rejections_and_bad_records(kind, kafka, member, committed, capl
     assert "t-0 at offset 2 was rejected: too small; moved it to dead" in caplog.text
     with pytest.raises(errors.IllegalStateError, match="already called"):
         run(consumer, handle)
+
+
+@both
+def test_only_the_bad_records_of_a_batch_become_dead_letters(kind, kafka, member, committed):
+    kafka.produce("t", [b"\xff", "11", "12"])
+    consumer, stored = kind(member, **STRICT, value_deserializer=int), []
+
+    def insert(records):
+        rows = [record.value for record in records]
+        if 3 in rows:
+            raise OSError("a constraint is violated")
+        if 8 in rows:
+            raise klamm.Reject("too large")
+        stored.append(rows)
+        if 12 in rows:
+            consumer.stop()
+
+    run(consumer, insert, max_records=5, max_wait=0.05)
+    assert sum(stored, []) == [0, 1, 2, 4, 5, 6, 7, 9, 11, 12] and stored[0] == [0, 1, 2]
+    assert kafka.values("dead") == [b"3", b"8", b"\xff"] and committed() == 13
+
+
+@both
+@pytest.mark.parametrize("limits", [{}, {"max_records": 7}], ids=["records", "batches"])
+def test_an_outage_makes_no_dead_letters(kind, kafka, member, caplog, limits):
+    kafka.produce("t", map(str, range(10, 40)))
+    consumer, handled, probes = kind(member, backoff=0.01, max_backoff=0.01, dead_letter_topic="dead"), [], []
+
+    def handle(given):
+        if "no record has succeeded" in caplog.text:
+            probes.append(given)
+        if len(probes) < 20:
+            raise OSError("the database is down")
+        handled.extend(given if limits else [given])
+        if len(handled) == 40:
+            consumer.stop()
+
+    run(consumer, handle, **limits)
+    assert sorted(record.offset for record in handled) == list(range(40)) and kafka.values("dead") == []
+
+
+def test_without_an_outage_pause_every_failure_counts(kafka, member):
+    consumer = klamm.ParallelConsumer(member, **STRICT, outage_pause=0)
+
+    def handle(record):
+        if record.offset < 9:
+            raise OSError("the database is down")
+        consumer.stop()
+
+    run(consumer, handle)
+    assert len(kafka.values("dead")) == 9 and metric(consumer, "retries-total") == 0
+
+
+@both
+def test_a_handler_can_postpone_its_record_and_pause_the_consumer(kind, member, committed, caplog):
+    consumer, calls, resumed = kind(member, **STRICT), [], threading.Event()
+
+    def handle(record):
+        calls.append((record.offset, klamm.current_attempt().number, time.monotonic(), resumed.is_set()))
+        if len(calls) == 1:
+            raise klamm.Postpone(0.1)
+        if record.offset == 0:
+            consumer.pause()
+            threading.Timer(0.1, lambda: (resumed.set(), consumer.resume())).start()
+        else:
+            consumer.stop()
+
+    run(consumer, handle)
+    assert [(offset, number, late) for offset, number, _, late in calls] == [(0, 1, False), (0, 1, False), (1, 1, True)]
+    assert calls[1][2] - calls[0][2] >= 0.1 and committed() == 2 and "failed" not in caplog.text
+    consumer.pause()  # like stop(), it has no effect after the run
 
 
 KEYS_IN_PARALLEL = """
@@ -396,6 +468,10 @@ def test_mistakes_are_reported_with_python_names(member):
         klamm.ParallelConsumer(NOWHERE, topic_delays={"u": 1}).run(["t"], print)
     with pytest.raises(TypeError, match="async def"):
         asyncio.run(klamm.aio.ParallelConsumer(member).run(["t"], print))
+    with pytest.raises(ValueError, match="max_records"):
+        klamm.ParallelConsumer(NOWHERE).run_batches(["t"], print, max_records=0)
+    with pytest.raises(ValueError, match="seconds must be 0 or more"):
+        klamm.Postpone(-1)
     with pytest.raises(errors.IllegalStateError, match="only in a handler"):
         klamm.current_attempt()
 

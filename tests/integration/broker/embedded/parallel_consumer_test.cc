@@ -320,7 +320,81 @@ TEST_F(ParallelRun, TheTopicsForFailedRecordsWaitForTheirSourceAndCopyItsSetting
   }
 }
 
+TEST_F(ParallelRun, OnlyTheBadRecordsOfABatchBecomeDeadLetters) {
+  struct Numbers final : Deserializer<int> {
+    int deserialize(const DeserializationContext&, BytesView bytes) override {
+      return std::stoi(std::string(asText(bytes)));
+    }
+  };
+  cluster.produce("jobs", {"1", "2", "-3", "4", "5", "6"}, {.key = "k"});
+  ParallelConsumer<std::string, int> consumer(
+      config, {.retry = {.backoff = 0ms}, .deadLetterTopic = "dead", .valueDeserializer = std::make_shared<Numbers>()});
+  std::vector<std::vector<int>> stored;
+  consumer.runBatches({"jobs"}, {.maxRecords = 7, .maxWait = 200ms}, [&](auto records) {
+    std::vector<int> rows;
+    for (const auto& record : records) rows.push_back(*record.value);
+    if (std::ranges::min(rows) < 0) throw std::runtime_error("negative");
+    stored.push_back(rows);
+    if (rows.back() == 6) consumer.stop();
+  });
+  EXPECT_EQ(stored, (std::vector<std::vector<int>>{{1, 2}, {4, 5, 6}}));
+  EXPECT_THAT(cluster.values("dead"), testing::ElementsAre("first", "-3"));
+  EXPECT_EQ(committed(), 7);
+}
+
+TEST_F(ParallelRun, AnOutageMakesNoDeadLetters) {
+  constexpr int kRecords = 300;
+  cluster.produce("jobs", broker::Values(kRecords - 1, "tea"));
+  std::atomic<bool> hasWarned = false;
+  config.setLogger([&](LogLevel, std::string_view line) {
+    if (line.contains("no record has succeeded for") && line.contains("the insert failed")) hasWarned = true;
+  });
+  Parallel consumer(config, {.retry = {.backoff = 1ms, .maxBackoff = 10ms}, .deadLetterTopic = "dead"});
+  std::atomic<int> probes = 0, handled = 0;
+  consumer.run({"jobs"}, [&](const auto& record) {
+    if (record.offset == 0) return;  // it may be read alone
+    if (!hasWarned || ++probes < 50) throw std::runtime_error("the insert failed");
+    if (++handled == kRecords - 1) consumer.stop();
+  });
+  EXPECT_EQ(metric(consumer, "dead-letters-total"), 0);
+  EXPECT_EQ(committed(), kRecords);
+}
+
+TEST_F(ParallelRun, APostponedRecordComesAgainWithItsAttemptUnused) {
+  Parallel consumer(config, {.retry = {.attempts = 1}});
+  std::vector<TimePoint> calls;
+  consumer.run({"jobs"}, [&](const auto&, Attempt& attempt) {
+    EXPECT_EQ(attempt.number(), 1);
+    calls.push_back(systemClock().now());
+    if (calls.size() == 1) {
+      attempt.postpone(50ms);
+      throw std::runtime_error("too many requests");
+    }
+    if (calls.size() == 2)
+      attempt.defer().postpone(50ms);
+    else
+      consumer.stop();
+  });
+  ASSERT_EQ(calls.size(), 3U);
+  EXPECT_GE(calls[2] - calls[0], 100ms);
+  EXPECT_EQ(committed(), 1);
+}
+
+TEST_F(ParallelRun, APausedConsumerStillCommits) {
+  send("second");
+  Parallel consumer(config.set("auto.commit.interval.ms", 10));
+  std::atomic<int> handled = 0;
+  const std::jthread runner([&](std::stop_token stop) {
+    consumer.run({"jobs"}, [&](const auto&) { if (++handled == 1) consumer.pause(); }, stop);
+  });
+  EXPECT_EQ(cluster.awaitCommitted("g", "jobs", 0, 1), 1);
+  EXPECT_EQ(handled, 1);
+  consumer.resume();
+  EXPECT_EQ(cluster.awaitCommitted("g", "jobs", 0, 2), 2);
+}
+
 TEST_F(ParallelRun, UnsafeSettingsAreRefused) {
+  EXPECT_THROW(Parallel(config).runBatches({"jobs"}, {.maxRecords = 0}, [](auto) {}), ConfigException);
   EXPECT_THROW(Parallel(Config(config).set("enable.auto.commit", true)), ConfigException);
   EXPECT_THROW(Parallel(Config(config).set("acks", 0), {.deadLetterTopic = "dead"}), ConfigException);
   EXPECT_THROW(Parallel(config, {.retryTopics = {1s}}), ConfigException);

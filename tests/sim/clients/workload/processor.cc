@@ -1,6 +1,8 @@
 #include "sim/clients/workload/processor.h"
 
+#include <algorithm>
 #include <stdexcept>
+#include <vector>
 
 #include "processing/error_headers.h"
 #include "record/batch.h"
@@ -16,6 +18,15 @@ ProcessingHistory::ProcessingHistory(Context& context) : context_(context) {
 
 Ordering ProcessingHistory::ordering() const {
   return Draw(context_.plan.seed).oneOf({Ordering::Key, Ordering::Key, Ordering::Partition, Ordering::None});
+}
+
+bool ProcessingHistory::isStrict() const { return Draw(context_.plan.seed + 1).onceIn(2); }
+
+bool ProcessingHistory::isOutage() const {
+  Draw draw(context_.plan.seed + 2);
+  const Millis from = draw.time(0, 5000);
+  const Millis length = draw.onceIn(3) ? Millis(0) : draw.time(0, kLongestOutage.count());
+  return context_.world.sinceStart() >= from && context_.world.sinceStart() < from + length;
 }
 
 std::string ProcessingHistory::laneOf(std::int32_t partition, const std::string& key) const {
@@ -35,7 +46,10 @@ void ProcessingHistory::readBatch(const std::string& topic, std::int32_t partiti
           processing::readDeadLetterHeaders({record.headers.size(), record.headers.encoded()});
       origin = {headers.partition.value_or(-1), headers.offset.value_or(-1)};
       auto& forwarded = topic == kRetryTopic ? retried_ : deadLettered_;
-      forwarded.insert(origin);
+      const bool isGood = !isInvalid(origin.second) && !alwaysFails(origin.second);
+      if (forwarded.insert(origin).second && isGood && isStrict()) --allowedGoodDeadLetters_;
+      if (allowedGoodDeadLetters_ < 0)
+        context_.reportViolation("a good record becomes a dead letter", formatted("offset {}", origin.second));
     }
     log.push_back({origin, laneOf(partition, std::string(asText(record.key.value_or(BytesView()))))});
   }
@@ -56,7 +70,7 @@ bool ProcessingHistory::isFinished(Position position) const {
   return handled_.contains(position) || deadLettered_.contains(position);
 }
 
-void ProcessingHistory::checkOrder(Position position) {
+void ProcessingHistory::checkOrder(Position position, const std::set<Position>& before) {
   readLogs();
   const std::vector<Stored>& log = logs_[{Context::kTopic, position.first}];
   auto at = static_cast<std::size_t>(position.second);
@@ -64,7 +78,7 @@ void ProcessingHistory::checkOrder(Position position) {
   while (!lane.empty() && at > 0) {
     --at;
     if (log[at].lane != lane) continue;
-    if (!isFinished(log[at].origin))
+    if (!isFinished(log[at].origin) && !before.contains(log[at].origin))
       context_.reportViolation("a record passes an earlier one of its key", formatted("offset {}", position.second));
     return;
   }
@@ -107,12 +121,26 @@ ParallelOptions<std::string, std::string> Processor::options() {
   ParallelOptions<std::string, std::string> options{.ordering = history_.ordering(), .concurrency = concurrency_};
   options.maxBufferedBytes = draw_.oneOf({5'000, 50'000, 5'000'000});
   options.maxUncommittedRecords = draw_.oneOf({3, 30, 100'000});
-  options.retry = {.attempts = draw_.between(1, 3), .backoff = draw_.time(0, 30)};
-  if (options.ordering == Ordering::None) options.retryTopics = {Millis(200)};
+  options.retry = {.attempts = 5, .backoff = draw_.time(0, 30), .maxBackoff = Millis(100)};
+  if (!history_.isStrict()) {
+    options.retry.attempts = draw_.between(1, 3);
+    options.retry.outagePause = Millis(draw_.oneOf({0, 100, 300'000}));
+    if (options.ordering == Ordering::None) options.retryTopics = {Millis(200)};
+  }
   options.deadLetterTopic = ProcessingHistory::kDeadLetterTopic;
   options.delay = Millis(draw_.oneOf({0, 0, 50}));
   options.drainTimeout = Millis(draw_.oneOf({0, 50, 10'000}));
   return options;
+}
+
+/// Pauses the consumer now and then, and stops it.
+void Processor::control(Consumer& consumer, const bool& hasEnded) {
+  while (!hasEnded && !isDone() && (context_.activeWriters == 0 || !draw_.onceIn(30))) {
+    if (draw_.onceIn(20)) consumer.pause();
+    context_.world.sleep(Millis(100));
+    consumer.resume();
+  }
+  consumer.stop();
 }
 
 void Processor::runOnce() {
@@ -121,12 +149,14 @@ void Processor::runOnce() {
   config.set("group.id", ProcessingHistory::kGroup).set("auto.offset.reset", "earliest");
   Consumer consumer(config, options());
   bool hasEnded = false;
-  const World::ThreadId stopper = world.start("stopper", [&] {
-    while (!hasEnded && !isDone() && (context_.activeWriters == 0 || !draw_.onceIn(30))) world.sleep(Millis(100));
-    consumer.stop();
-  });
+  hasMetOutage_ = false;
+  limits_ = {.maxRecords = draw_.oneOf({1, 1, 5, 100}), .maxWait = Millis(draw_.oneOf({0, 20}))};
+  const World::ThreadId stopper = world.start("stopper", [&] { control(consumer, hasEnded); });
   try {
-    consumer.run({Context::kTopic}, [this](const auto& record, klamm::Attempt& attempt) { handle(record, attempt); });
+    if (limits_.maxRecords == 1)
+      consumer.run({Context::kTopic}, [this](const auto& record, klamm::Attempt& attempt) { handle({&record, 1}, attempt); });
+    else
+      consumer.runBatches({Context::kTopic}, limits_, [this](auto records, klamm::Attempt& attempt) { handle(records, attempt); });
   } catch (const std::exception& error) {
     // An injected refusal of a forwarded record must end the run. The next one continues at that record.
     const bool isRefused =
@@ -135,39 +165,71 @@ void Processor::runOnce() {
   }
   hasEnded = true;
   world.join(stopper);
-  while (!running_.empty()) world.sleep(Millis(100));  // deferred attempts outlive run()
+  while (running_ > 0) world.sleep(Millis(100));  // deferred attempts outlive run()
 }
 
-void Processor::handle(const Consumer::Record& record, klamm::Attempt& attempt) {
-  const ProcessingHistory::Position position{record.partition, record.offset};
-  const std::string lane = history_.laneOf(record.partition, record.key.value_or(""));
-  history_.checkOrder(position);
-  if (!lane.empty() && running_.contains(lane)) context_.reportViolation("a key runs twice at once", app_.name);
-  if (std::ssize(running_) >= concurrency_) context_.reportViolation("too many handlers run", app_.name);
-  if (record.offset % 37 == 5) {
+std::set<std::string> Processor::check(std::span<const Consumer::Record> records) {
+  if (running_ >= concurrency_) context_.reportViolation("too many handlers run", app_.name);
+  if (records.empty() || std::ssize(records) > limits_.maxRecords)
+    context_.reportViolation("a batch has the wrong size", app_.name);
+  std::set<ProcessingHistory::Position> before;
+  std::set<std::string> lanes;
+  for (const Consumer::Record& record : records) {
+    history_.checkOrder({record.partition, record.offset}, before);
+    before.emplace(record.partition, record.offset);
+    const std::string lane = history_.laneOf(record.partition, record.key.value_or(""));
+    if (runningLanes_.contains(lane)) context_.reportViolation("a key runs twice at once", app_.name);
+    if (!lane.empty()) lanes.insert(lane);
+  }
+  return lanes;
+}
+
+bool Processor::meetsOutage() {
+  if (!history_.isOutage()) return false;
+  if (!std::exchange(hasMetOutage_, true)) history_.allowGivingUp();
+  return true;
+}
+
+void Processor::handle(std::span<const Consumer::Record> records, klamm::Attempt& attempt) {
+  const std::set<std::string> lanes = check(records);
+  // Many records that always fail would otherwise take hours once the writers have ended.
+  const bool hasBad = std::ranges::any_of(records, ProcessingHistory::alwaysFails, &Consumer::Record::offset);
+  if (std::ranges::any_of(records, ProcessingHistory::isInvalid, &Consumer::Record::offset) ||
+      (hasBad && attempt.number() > 20)) {
     attempt.reject("invalid");
     return;
   }
-  const bool fails = record.offset % 23 == 7 || draw_.onceIn(10);
+  if (draw_.onceIn(30)) {
+    attempt.postpone(draw_.time(0, 100));
+    return;
+  }
+
+  std::vector<ProcessingHistory::Position> positions;
+  for (const Consumer::Record& record : records) positions.emplace_back(record.partition, record.offset);
+  const bool mustFail = hasBad || (!history_.isStrict() && draw_.onceIn(10));
   const Millis time = draw_.time(0, context_.activeWriters > 0 && draw_.onceIn(20) ? 2000 : 5);
-  const auto work = [=, this, entry = running_.insert(lane), stop = attempt.stopToken()] {
+  ++running_;
+  runningLanes_.insert_range(lanes);
+  const auto succeeds = [=, this, stop = attempt.stopToken()] {
     context_.world.sleep(time);
-    running_.erase(entry);
-    if (!fails && !stop.stop_requested()) history_.handled(position);  // a stopped handler returns without its work
+    --running_;
+    for (const std::string& lane : lanes) runningLanes_.erase(lane);
+    if (meetsOutage() || mustFail) return false;
+    for (const ProcessingHistory::Position& position : positions) {
+      if (!stop.stop_requested()) history_.handled(position);  // a stopped handler returns without its work
+    }
+    return true;
   };
   if (draw_.onceIn(5)) {
-    context_.world.start("deferred", [work, fails, handle = attempt.defer()] {
-      work();
-      if (fails) {
+    context_.world.start("deferred", [succeeds, handle = attempt.defer()] {
+      if (succeeds())
+        handle.succeed();
+      else
         handle.fail("down");
-        return;
-      }
-      handle.succeed();
     });
     return;
   }
-  work();
-  if (fails) throw std::runtime_error("down");
+  if (!succeeds()) throw std::runtime_error("down");
 }
 
 }  // namespace klamm::sim
