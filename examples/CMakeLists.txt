@@ -1,5 +1,5 @@
 # Each example is one program that uses only the public headers. The tests of docs/guide/examples.md, schemas.md and
-# transactions.md run them, and docs.demo runs the demo.
+# transactions.md run them. docs.postgres_sink runs that example, and docs.demo the demo.
 if(KLAMM_BUILD_BROKER)
   klamm_program(klamm-demo SOURCES demo/demo.cc demo/shop.cc LINK klamm_broker klamm_producer klamm_consumer klamm_admin)
 endif()
@@ -7,6 +7,9 @@ endif()
 set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown health-check worker-pool job-queue order-service exactly-once)
 if(KLAMM_HAS_SQLITE)
   list(APPEND examples sqlite-offsets)
+endif()
+if(KLAMM_HAS_POSTGRES)
+  list(APPEND examples postgres-sink)
 endif()
 if(KLAMM_BUILD_SERDES)
   list(APPEND examples evolving-schema)

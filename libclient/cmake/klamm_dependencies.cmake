@@ -139,6 +139,7 @@ if(KLAMM_BUILD_EXAMPLES)
   klamm_feature(SQLITE sqlite "the example sqlite-offsets")
   if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TESTS)
     klamm_feature(RDKAFKA rdkafka "the example librdkafka-test")
+    klamm_feature(POSTGRES libpq "the example postgres-sink")
   endif()
 endif()
 

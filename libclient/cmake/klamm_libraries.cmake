@@ -40,4 +40,5 @@ klamm_library(protobuf Protobuf "libprotobuf-dev libprotoc-dev" TARGETS protobuf
 # For the tests and examples, which use the targets of these packages directly.
 klamm_library(gtest "GoogleTest with GoogleMock" "libgtest-dev libgmock-dev" VERSION 1.11 TARGETS GTest::gmock PACKAGE GTest)
 klamm_library(sqlite SQLite libsqlite3-dev HEADER sqlite3.h LIBRARY sqlite3 TEST 1)
+klamm_library(libpq libpq libpq-dev HEADER postgresql/libpq-fe.h LIBRARY pq TEST 1)
 klamm_library(rdkafka librdkafka librdkafka-dev HEADER librdkafka/rdkafkacpp.h LIBRARY rdkafka++ TEST 1)

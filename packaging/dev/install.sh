@@ -10,7 +10,7 @@ debian_packages() {
         libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
         libgmock-dev nlohmann-json3-dev libboost-dev prometheus-cpp-dev libxxhash-dev \
         libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler \
-        libsqlite3-dev librdkafka-dev python3-dev make=make ;;  # the user's own CMake project needs make
+        libsqlite3-dev libpq-dev librdkafka-dev python3-dev make=make ;;  # the user's own CMake project needs make
     clang) echo clang++-22=clang-22 ld.lld-22=lld-22 ;;
     fmt) echo libfmt-dev ;;
     tidy) echo clang-tidy-22=clang-tidy-22 ;;
@@ -33,6 +33,7 @@ debian_packages() {
     vcpkg) echo curl=curl zip=zip unzip=unzip ca-certificates ;;
     headers) echo ca-certificates ;;
     benchmark) echo libbenchmark-dev ;;
+    postgres) echo postgresql ;;
     libuv) echo libuv1-dev ;;
     fonts) echo fonts-inter fonts-jetbrains-mono ;;
     debugger) echo procps gdb=gdb-minimal ;;

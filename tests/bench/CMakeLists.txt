@@ -9,6 +9,14 @@ add_custom_target(bench_clients DEPENDS bench-rdkafka bench-klamm klamm-test-cer
 add_custom_target(bench_programs)
 add_dependencies(bench_programs bench_clients)
 
+if(KLAMM_HAS_POSTGRES)
+  find_package(PostgreSQL REQUIRED)
+  add_executable(bench-postgres-loop clients/postgres_loop.cc)
+  klamm_compile_settings(bench-postgres-loop)
+  target_include_directories(bench-postgres-loop PRIVATE ${PROJECT_SOURCE_DIR}/examples/postgres-sink)
+  target_link_libraries(bench-postgres-loop PRIVATE PostgreSQL::PostgreSQL ${CMAKE_DL_LIBS})
+endif()
+
 # The micro-benchmarks are skipped if Google Benchmark is not installed.
 find_package(benchmark QUIET)
 if(benchmark_FOUND AND NOT KLAMM_THREADS_ONLY)

@@ -85,6 +85,8 @@ if(KLAMM_BUILD_EXAMPLES)
   klamm_test(docs.embedded-test TIER full TARGETS embedded-test COMMAND embedded-test)
   klamm_test(docs.services TIER full TARGETS programs order-service klamm-python TIMEOUT 600
              COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_BINARY_DIR}/python ${python} ${pages}/test_services.py)
+  klamm_test(docs.postgres_sink TIER full FEATURES POSTGRES NEEDS postgres TARGETS programs postgres-sink klamm-python TIMEOUT 600
+             COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_BINARY_DIR}/python ${python} ${pages}/test_postgres_sink.py)
   klamm_test(docs.librdkafka-test TIER quick FEATURES RDKAFKA TARGETS librdkafka-test COMMAND librdkafka-test)
   # CTest ignores the exit code of a test that has an expected output, so the shell prints it.
   klamm_test(docs.demo TIER full TARGETS klamm-demo

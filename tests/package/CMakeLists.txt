@@ -66,7 +66,7 @@ if(NOT "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-DNDEBUG")
   list(APPEND common --debug)
 endif()
 set(options_headers NEEDS fmt TARGETS package_headers opentelemetry_sdk)
-set(options_examples FEATURES SQLITE RDKAFKA)
+set(options_examples FEATURES SQLITE POSTGRES RDKAFKA)
 foreach(check find_package find_package_static pkg_config)
   set(options_${check} FEATURES CURL)  # they talk to a schema registry
 endforeach()

@@ -422,6 +422,21 @@ TEST_F(ClientLogs, NameAHandlerThatHoldsUpItsPartition) {
   EXPECT_EQ(warnings_.size(), 1U);
 }
 
+TEST_F(ClientLogs, NameAnOutageOfTheHandlers) {
+  play([&] {
+    Writer writer(config());
+    for (int i = 0; i < 20; ++i) send(writer);
+    writer.flush();
+    ParallelConsumer<std::string, std::string> consumer(member(), {.ordering = Ordering::None});
+    const TimePoint end = world_.now() + Seconds(8);
+    consumer.run({"orders"}, [&](const auto&) {
+      if (world_.now() < end) throw std::runtime_error("the database is down");
+      consumer.stop();
+    });
+  });
+  expectWarning("no record has succeeded for ... s, so one is tried at a time: ...");
+}
+
 TEST_F(ClientLogs, ExplainAnOffsetFromAnUnknownLeaderEpoch) {
   play([&] {
     cluster_.crash(leader().id() % 3 + 1);

@@ -61,6 +61,23 @@ void test_parallel_consumer(void) {
   klamm_partitions_free(failed);
   klamm_parallel_consumer_free(consumer);
 
+  /* A batch can be postponed, and a paused consumer starts none. */
+  OK(klamm_parallel_consumer_new(config, &options, &consumer, &error));
+  OK(klamm_parallel_consumer_start_batches(consumer, &topic, 1, 2, 60000, queue, note_code, &code, &error));
+  klamm_attempt_t* batch = take_only(consumer, 1, 1);
+  size_t count = 0;
+  CHECK(klamm_attempt_records(batch, &count)[1].offset == 2 && count == 2);
+  OK(klamm_parallel_consumer_pause(consumer, &error));
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_attempt_postpone(batch, -1, &error));
+  OK(klamm_attempt_postpone(batch, 0, &error));
+  klamm_attempt_free(batch);
+  OK(klamm_parallel_consumer_take(consumer, &batch, &error));
+  CHECK(batch == NULL);
+  OK(klamm_parallel_consumer_resume(consumer, &error));
+  klamm_attempt_free(take_only(consumer, 1, 1));
+  klamm_parallel_consumer_free(consumer);
+  CHECK(klamm_queue_run(queue) == 1 && code == KLAMM_OK);
+
   /* The next member starts at the failed record. Its attempt outlives it. */
   OK(klamm_parallel_consumer_new(config, &options, &consumer, &error));
   OK(klamm_parallel_consumer_start(consumer, &topic, 1, queue, note_code, &code, &error));
