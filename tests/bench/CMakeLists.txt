@@ -55,3 +55,11 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
   klamm_test(bench.explore LONG "what klamm explore adds to a run, and the guide's example"
              TARGETS programs NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py)
 endif()
+
+if(KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS AND KLAMM_HAS_POSTGRES)
+  set(services TARGETS programs klamm-python postgres-sink bench-postgres-loop NEEDS pytest confluent postgres
+               COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_BINARY_DIR}/python
+                       ${PROJECT_SOURCE_DIR}/build/peers/pytest/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/services.py)
+  klamm_test(bench.services TIER bench TIMEOUT 600 ${services} --quick)
+  klamm_test(bench.services LONG "batches into PostgreSQL, an outage, a stop and many partitions" ${services})
+endif()
