@@ -55,8 +55,8 @@
  * KLAMM_DEFAULT_TIMEOUT where documented. INT64_MAX waits forever.
  *
  * THREADS. Producers and admin clients are thread-safe. Only one thread at a time may use a consumer; a second one
- * gets KLAMM_CONCURRENT_MODIFICATION. Any thread may call klamm_consumer_wakeup() and _metrics(). Other
- * objects are plain data: use them from any thread, one at a time. Do not free a handle while a call on it is
+ * gets KLAMM_CONCURRENT_MODIFICATION. Any thread may call klamm_consumer_wakeup(), _metrics() and _health().
+ * Other objects are plain data: use them from any thread, one at a time. Do not free a handle while a call on it is
  * running. A callback must return normally: it must not throw, longjmp or exit its thread.
  *
  * CANCELLATION. A deferred pthread_cancel() leaves each handle usable. The only cancellation points are in
@@ -95,6 +95,7 @@ typedef struct klamm_deliveries klamm_deliveries_t;
 typedef struct klamm_consumer klamm_consumer_t;
 typedef struct klamm_records klamm_records_t;
 typedef struct klamm_metrics klamm_metrics_t;
+typedef struct klamm_health klamm_health_t;
 typedef struct klamm_group_metadata klamm_group_metadata_t;
 typedef struct klamm_admin klamm_admin_t;
 typedef struct klamm_topics klamm_topics_t;
@@ -520,6 +521,15 @@ typedef struct klamm_metric {
   size_t tag_count;
   double value;
 } klamm_metric_t;
+
+/* These get a snapshot of whether a client can do its work. They never block. Any thread may call them until the client
+ * is freed. A problem begins when the client would warn that its work is stalled. It ends when that work succeeds, or
+ * 15 s after its last failure. A client that is closed or has failed fatally stays unhealthy. */
+KLAMM_API int32_t klamm_producer_health(klamm_producer_t* producer, klamm_health_t** health, klamm_error_t** error);
+KLAMM_API int32_t klamm_consumer_health(klamm_consumer_t* consumer, klamm_health_t** health, klamm_error_t** error);
+/* Returns the oldest problem in the words of its warning, or NULL if the client is healthy. */
+KLAMM_API const char* klamm_health_problem(const klamm_health_t* health);
+KLAMM_API void klamm_health_free(klamm_health_t* health);
 
 /* These get a snapshot of a client's metrics. They never wait for a broker or a callback. Any thread may call them
  * until the client is freed, even while another thread polls or closes it. */

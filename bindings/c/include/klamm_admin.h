@@ -39,6 +39,8 @@ KLAMM_API int32_t klamm_admin_new(const klamm_config_t* config, klamm_admin_t** 
 KLAMM_API int32_t klamm_admin_close(klamm_admin_t* admin, int64_t timeout_ms, klamm_error_t** error);
 /* Gets a snapshot of the client's metrics, like klamm_producer_metrics(). */
 KLAMM_API int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error);
+/* Gets a snapshot of the client's health, like klamm_producer_health(). */
+KLAMM_API int32_t klamm_admin_health(klamm_admin_t* admin, klamm_health_t** health, klamm_error_t** error);
 /* Closes the client with a timeout of 0 and frees it. */
 KLAMM_API void klamm_admin_free(klamm_admin_t* admin);
 

@@ -72,7 +72,9 @@ KLAMM_API int32_t klamm_share_consumer_set_acknowledgement_commit_callback(klamm
                                                                            klamm_commit_fn callback, void* user,
                                                                            klamm_error_t** error);
 
-/* These work like klamm_consumer_metrics() and klamm_consumer_wakeup(). Any thread may call them. */
+/* These work like klamm_consumer_health(), _metrics() and _wakeup(). Any thread may call them. */
+KLAMM_API int32_t klamm_share_consumer_health(klamm_share_consumer_t* consumer, klamm_health_t** health,
+                                              klamm_error_t** error);
 KLAMM_API int32_t klamm_share_consumer_metrics(klamm_share_consumer_t* consumer, klamm_metrics_t** metrics,
                                                klamm_error_t** error);
 KLAMM_API void klamm_share_consumer_wakeup(klamm_share_consumer_t* consumer);

@@ -91,7 +91,9 @@ void klamm_admin_free(klamm_admin_t* admin) {
 
 int32_t klamm_admin_close(klamm_admin_t* admin, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(admin, error, [&]() -> Status {
-    admin->calls->drain(c::millis(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? c::kForever : timeout_ms));
+    const Millis timeout = c::millis(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? c::kForever : timeout_ms);
+    admin->network->beginClose();
+    admin->calls->drain(timeout);
     admin->network->close();
     return {};
   });

@@ -22,6 +22,7 @@ enum class HandleKind : std::uint32_t {
   Rebalance,
   Groups,
   Metrics,
+  Health,
   Queue,
   Revocation,
   Results,

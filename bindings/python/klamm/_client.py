@@ -24,7 +24,7 @@ from ._clock import monotonic
 from ._driver import LEVELS, Driver, apply_log_variable, is_in_hub, log, run
 from ._library import Handle
 from ._reports import Reports
-from ._types import Config, Metric, OAuthBearerToken, TokenCallback
+from ._types import Config, Health, Metric, OAuthBearerToken, TokenCallback
 
 EXIT_TIMEOUT = 10.0
 """Seconds to close a client after Ctrl-C, or one that the application left open, unless that is a producer."""
@@ -370,6 +370,22 @@ class Client[C: Backend]:
         backend = self._use()
         handle = backend._handle  # keeps the native client alive if another thread closes it
         return _library.metrics(getattr(c, f"{backend.kind}_metrics"), handle) if handle else []
+
+    def health(self) -> Health:
+        """Says whether the client can do its work, and otherwise why not. Never waits, and any thread may call it.
+
+        A problem begins when the client would warn that its work is stalled, usually after 5 seconds. It ends when that
+        work succeeds, or 15 seconds after its last failure. A client that is closed or has failed fatally stays
+        unhealthy. The call sends no request, so a client that has not tried anything yet is healthy.
+
+        Java has no counterpart. Raises nothing.
+        """
+        backend = self._use()
+        handle = backend._handle  # keeps the native client alive if another thread closes it
+        if handle is None or backend.is_closing:
+            return Health(str(backend.closed_error()))
+        health = _library.create("health", getattr(c, f"{backend.kind}_health"), handle)
+        return Health((c.health_problem(health) or b"").decode(errors="replace"))
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(f"cannot copy or pickle a {type(self).__name__}: pass its config instead")

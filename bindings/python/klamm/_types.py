@@ -49,6 +49,24 @@ class Metric(NamedTuple):
 
 
 @dataclasses.dataclass(frozen=True)
+class Health:
+    """The result of a client's health(). It is true if the client is healthy. Java has no counterpart.
+
+    `problem` is the oldest problem in the words of its warning, or empty if there is none.
+    """
+
+    problem: str = ""
+
+    @property
+    def is_healthy(self) -> bool:
+        """Says whether the client can do its work."""
+        return not self.problem
+
+    def __bool__(self) -> bool:
+        return self.is_healthy
+
+
+@dataclasses.dataclass(frozen=True)
 class OAuthBearerToken:
     """A token for sasl.mechanism=OAUTHBEARER, like Java's OAuthBearerToken.
 

@@ -8,6 +8,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
+#include <klamm/health.h>
 #include <klamm/metrics.h>
 
 #include <future>
@@ -354,6 +355,9 @@ class KLAMM_EXPORT Admin {
 
   /// Returns the metrics of the client's connections, under Kafka's names. It also works during and after close().
   [[nodiscard]] Metrics metrics() const;
+
+  /// Says whether the client can do its work; see Health. Never blocks. Any thread may call it at any time.
+  [[nodiscard]] Health health() const;
 
   /// Waits for the pending calls and closes the client. Calls that are still pending after `timeout` fail with
   /// TimeoutException, and new calls fail with IllegalStateException. It is safe to close twice, so another thread can

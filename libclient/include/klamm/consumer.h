@@ -11,6 +11,7 @@
 #include <klamm/detail/consumer_interceptors.h>
 #include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
+#include <klamm/health.h>
 #include <klamm/interceptor.h>
 #include <klamm/rebalance_listener.h>
 #include <klamm/timeout.h>
@@ -60,8 +61,8 @@ struct ConsumerOptions {
 /// TimeoutException on timeout. Calls throw IllegalStateException if the consumer is closed, moved from or in the wrong
 /// state. A call without an explicit timeout blocks for up to default.api.timeout.ms. A Timeout is any duration.
 ///
-/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call metrics()
-/// and wakeup(). Only wakeup() is safe in a signal handler:
+/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call health(),
+/// metrics() and wakeup(). Only wakeup() is safe in a signal handler:
 ///
 ///     try { for (;;) consumer.poll(1s); } catch (const klamm::WakeupException&) { consumer.close(); }
 template <class K, class V>
@@ -241,6 +242,9 @@ class Consumer {
   /// Returns the consumer's metrics, under Kafka's names. Any thread may call it, even while another is inside poll(),
   /// a listener or close(). It still works after the consumer has closed or failed.
   [[nodiscard]] Metrics metrics() const;
+
+  /// Says whether the consumer can do its work; see Health. Never blocks. Any thread may call it at any time.
+  [[nodiscard]] Health health() const { return backend_->health(); }
 
   /// Makes the next poll() start a rebalance. With group.protocol=consumer, it only logs a warning, as in Java.
   void enforceRebalance(std::string reason = {});

@@ -11,6 +11,7 @@
 #include <klamm/detail/producer_interceptors.h>
 #include <klamm/detail/scratch_bytes.h>
 #include <klamm/exceptions.h>
+#include <klamm/health.h>
 #include <klamm/interceptor.h>
 #include <klamm/metadata.h>
 #include <klamm/partitioner.h>
@@ -167,6 +168,9 @@ class Producer {
 
   /// Returns the producer's metrics, under Kafka's names.
   [[nodiscard]] Metrics metrics() const;
+
+  /// Says whether the producer can do its work; see Health. Never blocks. Any thread may call it at any time.
+  [[nodiscard]] Health health() const { return backend_->health(); }
 
   /// Closes the producer and stops its I/O thread. Rejects new records and waits up to `timeout` for pending ones. The
   /// rest fail with Closed, and their callbacks run. It is safe to close twice. Inside a callback, the timeout counts

@@ -9,6 +9,7 @@
 #include <klamm/detail/owned.h>
 #include <klamm/detail/share_backend.h>
 #include <klamm/exceptions.h>
+#include <klamm/health.h>
 #include <klamm/timeout.h>
 
 #include <chrono>
@@ -52,8 +53,8 @@ struct ShareConsumerOptions {
 ///
 /// Calls throw IllegalStateException if the consumer is closed or moved from, and inside the acknowledgement callback.
 ///
-/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call metrics()
-/// and wakeup(). Only wakeup() is safe in a signal handler.
+/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call health(),
+/// metrics() and wakeup(). Only wakeup() is safe in a signal handler.
 template <class K, class V>
 class ShareConsumer {
  public:
@@ -135,6 +136,9 @@ class ShareConsumer {
   /// acknowledgements-send-total, acknowledgements-error-total, heartbeat-total, rebalance-total and
   /// last-poll-seconds-ago, and a Consumer's fetch and connection metrics without lag and lead.
   [[nodiscard]] Metrics metrics() const;
+
+  /// Says whether the consumer can do its work; see Health. Never blocks. Any thread may call it at any time.
+  [[nodiscard]] Health health() const { return backend_->health(); }
 
   /// Interrupts the current poll() or commitSync(), or the next one, with WakeupException.
   void wakeup() noexcept {

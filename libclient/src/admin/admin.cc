@@ -539,8 +539,11 @@ AdminResult<std::string, void> Admin::alterUserScramCredentials(std::vector<User
 
 Metrics Admin::metrics() const { return network_->metrics(); }
 
+Health Admin::health() const { return network_->health(); }
+
 void Admin::close(Timeout timeout) {
   if (!network_) return;
+  network_->beginClose();
   calls_->drain(timeout);
   network_->close();
 }

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "admin/call.h"
+#include "base/health_board.h"
 #include "base/process.h"
 #include "base/result.h"
 
@@ -37,6 +38,9 @@ class NetworkAdmin {
 
   [[nodiscard]] admin::Router& router() noexcept { return router_; }
   [[nodiscard]] Metrics metrics() const;
+  [[nodiscard]] Health health() const { return healthOf(client_->log()); }
+  /// Makes health() say that the client is closed. Call it before waiting for the pending calls.
+  void beginClose() noexcept { reportEnd(client_->log(), "the admin client is closed"); }
   /// Fails pending calls with Closed. Returns within milliseconds.
   void close();
 

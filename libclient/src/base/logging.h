@@ -7,10 +7,13 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/format.h"
 
 namespace klamm {
+
+class HealthBoard;
 
 /// A handle to a log sink. Copies share the sink. If the sink throws or memory runs out, the line is dropped and the
 /// caller continues. Threading: any thread.
@@ -21,6 +24,10 @@ class Log {
       : sink_(std::make_shared<const LogSink>(std::move(sink))), threshold_(threshold) {}
 
   [[nodiscard]] bool enabled(LogLevel level) const noexcept { return sink_ && *sink_ && level >= threshold_; }
+
+  /// A client's log also leads to its HealthBoard, so that all code that can warn can report a problem.
+  void setHealthBoard(std::shared_ptr<HealthBoard> board) noexcept { healthBoard_ = std::move(board); }
+  [[nodiscard]] HealthBoard* healthBoard() const noexcept { return healthBoard_.get(); }
 
   template <class... Args>
   void debug(std::format_string<Args...> format, Args&&... args) const {
@@ -50,6 +57,7 @@ class Log {
     }
   }
   std::shared_ptr<const LogSink> sink_;
+  std::shared_ptr<HealthBoard> healthBoard_;
   LogLevel threshold_ = LogLevel::Info;
 };
 

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/health_board.h"
 #include "base/mutex.h"
 #include "base/platform/system.h"
 #include "base/process.h"
@@ -94,6 +95,7 @@ class IoClient final : public Client {
 
   void failWith(const Error& error) noexcept {
     log_.error("the client has failed and must be closed: {}", error.context());
+    reportEnd(log_, "the client has failed and must be closed");
     if (onFailure_) static_cast<void>(attempt([&] { onFailure_(error); }));
     shutDown(error);
     loop_->stop();
@@ -117,6 +119,7 @@ class IoClient final : public Client {
 
 Result<std::unique_ptr<Client>> Client::start(ClientSettings settings, Log log) {
   KLAMM_TRY(applyCanonicalNames(settings, log));
+  log.setHealthBoard(std::make_shared<HealthBoard>());
   auto client = std::make_unique<IoClient>(std::move(settings), std::move(log));
   KLAMM_TRY(client->start());
   return client;

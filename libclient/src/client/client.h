@@ -26,6 +26,7 @@ class Client {
   virtual ~Client() = default;
 
   [[nodiscard]] virtual const ClientSettings& settings() const = 0;
+  /// Returns the log, which leads to the client's HealthBoard.
   [[nodiscard]] virtual const Log& log() const = 0;
   [[nodiscard]] virtual net::Loop& loop() = 0;
   [[nodiscard]] virtual NetworkClient& network() = 0;

@@ -8,6 +8,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/detail/poll_result.h>
 #include <klamm/error.h>
+#include <klamm/health.h>
 #include <klamm/metadata.h>
 #include <klamm/metrics.h>
 #include <klamm/rebalance_listener.h>
@@ -75,7 +76,8 @@ struct PollOptions {
 };
 
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
-/// Threading: one thread at a time, except for wakeup() and metrics(). A second thread gets ConcurrentModification.
+/// Threading: one thread at a time, except for wakeup(), metrics() and health(). A second thread gets
+/// ConcurrentModification.
 class KLAMM_EXPORT ConsumerBackend {
  public:
   using ApiTimeout = std::optional<Millis>;
@@ -129,6 +131,7 @@ class KLAMM_EXPORT ConsumerBackend {
   virtual Result<ConsumerGroupMetadata> groupMetadata() = 0;
   virtual Status enforceRebalance(std::string reason) = 0;
   virtual Result<Metrics> metrics() = 0;
+  [[nodiscard]] virtual Health health() const = 0;
 
   // For consumeTransformProduce().
   /// Returns true if the consumer reads only committed records, and leaves all commits to the application.

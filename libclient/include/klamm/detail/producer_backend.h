@@ -8,6 +8,7 @@
 #include <klamm/error.h>
 #include <klamm/exceptions.h>
 #include <klamm/headers.h>
+#include <klamm/health.h>
 #include <klamm/metadata.h>
 #include <klamm/metrics.h>
 #include <klamm/partitioner.h>
@@ -93,6 +94,7 @@ class KLAMM_EXPORT ProducerBackend {
   [[nodiscard]] virtual Status close(Millis timeout) = 0;
   [[nodiscard]] virtual Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic) = 0;
   [[nodiscard]] virtual Metrics metrics() const = 0;
+  [[nodiscard]] virtual Health health() const = 0;
 
   // For event loops. If one of these returns an error, its callback never runs.
   [[nodiscard]] virtual Status trySend(const BytesRecord& record, SendCallback&& callback) = 0;

@@ -7,6 +7,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/detail/poll_result.h>
 #include <klamm/error.h>
+#include <klamm/health.h>
 #include <klamm/metrics.h>
 #include <klamm/record.h>
 #include <klamm/result.h>
@@ -45,7 +46,7 @@ using AcknowledgementResultsCallback = Callback<void(const AcknowledgementResult
 namespace detail {
 
 /// See ShareConsumer for the methods. A timeout of std::nullopt means default.api.timeout.ms.
-/// Threading: one thread at a time, except for wakeup() and metrics().
+/// Threading: one thread at a time, except for wakeup(), metrics() and health().
 class KLAMM_EXPORT ShareConsumerBackend {
  public:
   using ApiTimeout = std::optional<Millis>;
@@ -65,6 +66,7 @@ class KLAMM_EXPORT ShareConsumerBackend {
   virtual Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) = 0;
   virtual Result<std::optional<Millis>> acquisitionLockTimeoutMs() = 0;
   virtual Result<Metrics> metrics() = 0;
+  [[nodiscard]] virtual Health health() const = 0;
   virtual void wakeup() noexcept = 0;
   /// May follow closeAsync(), to shorten it.
   virtual Status close(Millis timeout) = 0;

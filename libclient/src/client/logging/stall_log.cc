@@ -7,12 +7,15 @@
 
 #include "base/check.h"
 #include "base/format.h"
+#include "base/health_board.h"
 #include "base/peer_text.h"
 
 namespace klamm::client {
 namespace {
 
 constexpr std::size_t kSubjectsNamed = 3;
+/// A text visits all subjects, so writing one for each failure would take quadratic time.
+constexpr Duration kHealthInterval = std::chrono::seconds(1);
 
 std::string subjectText(StallLog::Subject subject, std::int64_t offset) {
   std::string text = printableText(subject.name);
@@ -51,7 +54,7 @@ std::int64_t wholeSeconds(Duration time) noexcept {
 }  // namespace
 
 void StallLog::fail(Subject subject, const Error& error, TimePoint now, const Details& details) noexcept {
-  if (error.code() == ErrorCode::Closed || !log_.enabled(LogLevel::Warn)) return;
+  if (error.code() == ErrorCode::Closed || !watchesStalls(log_)) return;
   const MutexLock lock(mutex_);
   try {
     note(subject, error, now, details);
@@ -73,7 +76,9 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   }
   auto at = stalls_.find(subject);
   if (at != stalls_.end() && (isOver(at->second) || at->second.offset != details.offset)) {
-    erase(at, isOver(at->second) ? std::nullopt : std::optional(now));
+    const bool hasRecovered = !isOver(at->second);
+    erase(at, hasRecovered ? std::optional(now) : std::nullopt);
+    if (hasRecovered) endProblem();
     at = stalls_.end();
   }
   const bool isNew = at == stalls_.end();
@@ -92,14 +97,24 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   if (hasNewError && details.offset < 0 && log_.enabled(LogLevel::Debug))
     log_.debug("cannot {} {} yet: {}", options_.activity, subjectText(subject, -1), stallCause(error, details.node));
 
+  if (options_.affectsHealth && now - stall.since >= options_.warnAfter) updateHealth(stall, error, details.node, now);
+
   const std::optional<TimePoint> start = reportedStart(stall, now);
   if (!start) return;
   TimePoint& quietUntil = quietUntil_[stall.code];
   if (now < quietUntil) return;
   quietUntil = now + kRepeatInterval;
-  const std::string duration = now > *start ? formatted(" for {} s", wholeSeconds(now - *start)) : "";
-  log_.warn("cannot {} {}{}: {}{}{}{}", options_.activity, summarize(stall), duration, stallCause(error, details.node),
-            adviceFor(stall.code), options_.advice.empty() ? "" : "; ", options_.advice);
+  for (auto& [key, other] : stalls_) {
+    if (isAlike(stall, other) && !std::exchange(other.wasReported, true)) ++reported_;
+  }
+  log_.warn("{}", describe(stall, now - *start, error, details.node));
+}
+
+void StallLog::updateHealth(Stall& stall, const Error& error, std::int32_t node, TimePoint now) {
+  if (!std::exchange(stall.isProblem, true)) ++problems_;
+  if (now < nextHealthUpdate_) return;
+  nextHealthUpdate_ = now + kHealthInterval;
+  reportProblem(log_, this, describe(stall, now - stall.since, error, node), now);
 }
 
 std::optional<TimePoint> StallLog::reportedStart(const Stall& stall, TimePoint now) const {
@@ -112,25 +127,42 @@ std::optional<TimePoint> StallLog::reportedStart(const Stall& stall, TimePoint n
   return stall.wasReported && hasWarned ? std::nullopt : std::optional(stall.since);
 }
 
-std::string StallLog::summarize(const Stall& stall) {
+bool StallLog::isAlike(const Stall& stall, const Stall& other) const noexcept {
+  // Subjects that began to fail together reach their limit at slightly different times.
+  return other.code == stall.code && other.last - other.since >= options_.warnAfter / 2;
+}
+
+std::string StallLog::describe(const Stall& stall, Duration age, const Error& error, std::int32_t node) const {
   std::string text;
   std::size_t count = 0;
-  for (auto& [key, other] : stalls_) {
-    // Subjects that began to fail together reach their limit at slightly different times.
-    if (other.code != stall.code || other.last - other.since < options_.warnAfter / 2) continue;
-    if (!std::exchange(other.wasReported, true)) ++reported_;
+  for (const auto& [key, other] : stalls_) {
+    if (!isAlike(stall, other)) continue;
     ++count;
     if (count <= kSubjectsNamed) text += (count == 1 ? "" : ", ") + subjectText(key, other.offset);
   }
-  return count <= kSubjectsNamed ? text : formatted("{} and {} more", text, count - kSubjectsNamed);
+  if (count > kSubjectsNamed) text += formatted(" and {} more", count - kSubjectsNamed);
+  if (age > Duration::zero()) text += formatted(" for {} s", wholeSeconds(age));
+  return formatted("cannot {} {}: {}{}{}{}", options_.activity, text, stallCause(error, node), adviceFor(stall.code),
+                   options_.advice.empty() ? "" : "; ", options_.advice);
 }
 
 void StallLog::end(Subject subject, std::optional<TimePoint> recoveredAt) noexcept {
   const MutexLock lock(mutex_);
-  if (const auto at = stalls_.find(subject); at != stalls_.end()) erase(at, recoveredAt);
+  const auto at = stalls_.find(subject);
+  if (at == stalls_.end()) return;
+  erase(at, recoveredAt);
+  endProblem();
+}
+
+/// Follows only a success. A stall that is merely old has not recovered, and the HealthBoard lets its problem expire.
+void StallLog::endProblem() noexcept {
+  if (problems_ > 0 || nextHealthUpdate_ == TimePoint()) return;
+  nextHealthUpdate_ = {};
+  clearProblem(log_, this);
 }
 
 StallLog::Stalls::iterator StallLog::erase(Stalls::iterator at, std::optional<TimePoint> recoveredAt) {
+  if (at->second.isProblem) --problems_;
   if (at->second.wasReported) --reported_;
   KLAMM_CHECK(reported_ < stalls_.size());  // it counts only the stalls that remain
   if (at->second.wasReported && reported_ == 0) {

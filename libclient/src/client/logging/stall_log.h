@@ -27,6 +27,8 @@ namespace klamm::client {
 ///     every minute, for each error code    Warn   the same
 ///     the last such subject succeeds       Info   can fetch t-0 again after 80 s
 ///
+/// A stall that has lasted `warnAfter` is also a problem for the client's health(), with the text of its warning.
+///
 /// It has no timer, so only fail() can warn. Code that waits without retrying must call fail() periodically.
 /// Threading: any thread. A call that runs out of memory is ignored.
 class StallLog {
@@ -42,6 +44,7 @@ class StallLog {
     Duration warnAfter = kWarnAfter;
     /// Failures that are further apart are unrelated. The default exceeds that of request.timeout.ms.
     Duration memory = std::chrono::seconds(45);
+    bool affectsHealth = true;  ///< false if the client does its work in spite of the stall
   };
   /// A partition, or anything else that has a name.
   struct Subject {
@@ -91,15 +94,21 @@ class StallLog {
     std::int64_t offset = -1;
     ErrorCode code = ErrorCode::None;
     bool wasReported = false;
+    bool isProblem = false;  ///< it counts for health()
   };
   using Stalls = std::map<Key, Stall, KeyOrder>;
 
   void note(Subject subject, const Error& error, TimePoint now, const Details& details) KLAMM_REQUIRES(mutex_);
   /// Returns the start of the time that a warning would report, or nullopt if it is too early for one.
   [[nodiscard]] std::optional<TimePoint> reportedStart(const Stall& stall, TimePoint now) const KLAMM_REQUIRES(mutex_);
-  /// Returns the subjects that share this stall's error, and marks them as reported.
-  [[nodiscard]] std::string summarize(const Stall& stall) KLAMM_REQUIRES(mutex_);
+  void updateHealth(Stall& stall, const Error& error, std::int32_t node, TimePoint now) KLAMM_REQUIRES(mutex_);
+  /// Returns true if a warning about `stall` also names `other`.
+  [[nodiscard]] bool isAlike(const Stall& stall, const Stall& other) const noexcept;
+  /// Returns the warning for this stall and those like it.
+  [[nodiscard]] std::string describe(const Stall& stall, Duration age, const Error& error, std::int32_t node) const
+      KLAMM_REQUIRES(mutex_);
   void end(Subject subject, std::optional<TimePoint> recoveredAt) noexcept KLAMM_EXCLUDES(mutex_);
+  void endProblem() noexcept KLAMM_REQUIRES(mutex_);
   Stalls::iterator erase(Stalls::iterator at, std::optional<TimePoint> recoveredAt) KLAMM_REQUIRES(mutex_);
 
   const Log log_;
@@ -108,6 +117,8 @@ class StallLog {
   Mutex mutex_;
   Stalls stalls_ KLAMM_GUARDED_BY(mutex_);
   std::size_t reported_ KLAMM_GUARDED_BY(mutex_) = 0;
+  std::size_t problems_ KLAMM_GUARDED_BY(mutex_) = 0;
+  TimePoint nextHealthUpdate_ KLAMM_GUARDED_BY(mutex_) = {};  ///< zero while the HealthBoard has no problem of ours
   std::map<ErrorCode, TimePoint> quietUntil_ KLAMM_GUARDED_BY(mutex_);
   TimePoint nextSweep_ KLAMM_GUARDED_BY(mutex_) = {};
 };

@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/health_board.h"
 #include "client/errors/cause.h"
 #include "protocol/60_describe_cluster.h"
 #include "protocol/field_versions.h"
@@ -267,6 +268,7 @@ void MetadataDriver::applyUpdate() {
 /// Logs the topics' errors. A topic that is being created is unknown for a moment, so a transient error causes a
 /// warning only if it lasts. Any other error is logged at once.
 void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
+  std::string problem;
   for (const auto& [name, topic] : cluster.topics) {
     const bool isTransient = isRetriable(topic->error);
     if (isTransient)
@@ -275,11 +277,18 @@ void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
       topics_.succeed(StallLog::Subject(name), loop_.now());
 
     // Each refresh repeats a permanent error. Log it again only if the topic has been free of it in between.
-    if (isTransient || topic->error == ErrorCode::None)
+    if (isTransient || topic->error == ErrorCode::None) {
       reported_.erase(name);
-    else if (reported_.insert(name).second)
-      log_.warn("topic '{}': {}", name, errorSentence(topic->error));
+      continue;
+    }
+    problem = formatted("topic '{}': {}", name, errorSentence(topic->error));
+    if (reported_.insert(name).second) log_.warn("{}", problem);
   }
+
+  if (problem.empty())
+    clearProblem(log_, &reported_);
+  else
+    reportProblem(log_, &reported_, problem, loop_.now());
 }
 
 void MetadataDriver::reportLeaders(const Snapshot& cluster) {

@@ -25,6 +25,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/format.h"
+#include "base/health_board.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "client/network/advertised_address.h"
@@ -1011,7 +1012,7 @@ void BrokerConnection::shutDown(const Error& reason) {
 void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint deadline) {
   owner_.loop().schedule(deadline, [this, weak = weak_from_this(), attempt] {
     const auto self = weak.lock();
-    if (!self || !owner_.log().enabled(LogLevel::Warn)) return;
+    if (!self || !watchesStalls(owner_.log())) return;
     bool awaitsCredential = false;
     {
       const MutexLock lock(mutex_);
@@ -1032,8 +1033,8 @@ void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt
 }
 
 void BrokerConnection::startStallChecksLocked() noexcept {
-  // One series of checks covers all requests. They only log, so they are useless if warnings are off.
-  if (checksForStalls_ || !owner_.log().enabled(LogLevel::Warn)) return;
+  // One series of checks covers all requests. They only report, so they are useless if nothing listens.
+  if (checksForStalls_ || !watchesStalls(owner_.log())) return;
   try {
     checksForStalls_ = owner_.loop().post([self = shared_from_this()] { self->scheduleStallCheck(); });
   } catch (const std::bad_alloc&) {  // the next request tries again

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/format.h"
+#include "base/health_board.h"
 #include "protocol/api_table.h"
 
 namespace klamm::client {
@@ -37,7 +38,8 @@ ConnectionLog::ConnectionLog(const Log& log, const ClientSettings& settings)
           log, {.activity = "finish the rebalance at", .warnAfter = kRebalanceWarnAfter, .memory = 2 * kCheckInterval}),
       throttles_(log, {.activity = "use the full speed of",
                        .advice = "raise its producer_byte_rate, consumer_byte_rate or request_percentage",
-                       .memory = StallLog::kWarnAfter}) {}
+                       .memory = StallLog::kWarnAfter,
+                       .affectsHealth = false}) {}
 
 void ConnectionLog::onUnreachable(const std::string& address, const std::string& reason, TimePoint now,
                                   bool isStillTrying) {
@@ -45,11 +47,19 @@ void ConnectionLog::onUnreachable(const std::string& address, const std::string&
     connects_.fail(StallLog::Subject(address), {ErrorCode::None, reason}, now);
     return;
   }
-  if (!log_.enabled(LogLevel::Warn)) return;
-  const std::string line =
-      atStart_.pass(formatted("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", reason), now);
+  if (!watchesStalls(log_)) return;
+  const std::string problem = formatted("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", reason);
+  reportProblem(log_, this, problem, now);
+  const std::string line = atStart_.pass(problem, now);
   if (!line.empty()) log_.warn("{}", line);
 }
+
+void ConnectionLog::onLoginFailed(const std::string& warning, TimePoint now) {
+  reportProblem(log_, this, warning, now);
+  log_.warn("{}", warning);
+}
+
+void ConnectionLog::onReady() noexcept { clearProblem(log_, this); }
 
 void ConnectionLog::onReached(NodeId node, const std::string& address, TimePoint now) {
   hasReachedBroker_ |= node >= 0;

@@ -25,6 +25,9 @@ class ConnectionLog {
   /// Until the client has reached a broker other than a bootstrap address, the likely cause is a wrong setting, and
   /// this warns at once. After that it may be a restart, so only a lasting failure causes a warning.
   void onUnreachable(const std::string& address, const std::string& reason, TimePoint now, bool isStillTrying = false);
+  /// Warns at once. The client is unhealthy until a connection becomes ready.
+  void onLoginFailed(const std::string& warning, TimePoint now);
+  void onReady() noexcept;
   void onReached(NodeId node, const std::string& address, TimePoint now);
   /// Reports that a request is due since `since`. For a join, that is when it was sent.
   void onWaiting(const std::string& address, protocol::ApiKey api, TimePoint since, TimePoint now);

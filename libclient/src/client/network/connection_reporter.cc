@@ -67,9 +67,9 @@ void ConnectionReporter::logResponse(const InFlightRequests::Request& request, c
 
 void ConnectionReporter::logLoss(const Error& reason, Phase phase) const {
   if (reason.context().starts_with(kCannotLogIn))
-    owner_.log().warn("{}", reason.context());
+    logFailedLogin(reason.context());
   else if (phase.wasLoggingIn && reason.code() != ErrorCode::Cancelled)
-    owner_.log().warn("{}{}: {}", kCannotLogIn, address(), causeWithoutAddress(address(), reason));
+    logFailedLogin(formatted("{}{}: {}", kCannotLogIn, address(), causeWithoutAddress(address(), reason)));
   else if (phase.wasReady && node_ < 0 && reason.code() == ErrorCode::Cancelled)
     owner_.log().debug("closed the bootstrap connection to {}", address());
   else if (phase.wasReady)
@@ -83,7 +83,11 @@ Error ConnectionReporter::loginError(ErrorCode code, const Error& cause) const {
 }
 
 void ConnectionReporter::logSlowCredential() const {
-  owner_.log().warn("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn, address());
+  logFailedLogin(formatted("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn, address()));
+}
+
+void ConnectionReporter::logFailedLogin(const std::string& warning) const {
+  owner_.connectionLog().onLoginFailed(warning, owner_.loop().now());
 }
 
 }  // namespace klamm::client

@@ -38,6 +38,7 @@ class ConnectionReporter {
 
  private:
   [[nodiscard]] std::string name() const;
+  void logFailedLogin(const std::string& warning) const;
 
   ConnectionOwner& owner_;
   const NodeId node_;

@@ -360,6 +360,7 @@ NetworkStats SocketNetworkClient::stats() const {
 
 /// A call that any node can serve must not keep waiting for another node's handshake, since that node may be frozen.
 void SocketNetworkClient::onConnectionReady(Channel channel) {
+  connectionLog_.onReady();
   // Only a general connection gives those calls a better place to go.
   if (channel != Channel::General) return;
   for (const auto& connection : allConnections()) {

@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/health_board.h"
 #include "base/time_limit.h"
 #include "consumer/common/scope_exit.h"
 
@@ -40,6 +41,7 @@ void CloseSequence::begin(const CloseOptions& options, bool abandonsRecords) {
   if (!hasBegun()) {
     kStates.move(step_, Step::Commit);
     operation_ = options.groupMembershipOperation;
+    reportEnd(link_.log(), "the consumer is closed");
     link_.ignoreWakeups();  // nothing interrupts close(), or the listeners that it runs
   }
 

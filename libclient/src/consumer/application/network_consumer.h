@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/health_board.h"
 #include "base/process.h"
 #include "base/result.h"
 #include "consumer/application/applied_membership.h"
@@ -32,8 +33,8 @@ namespace klamm::consumer {
 
 /// Implements ConsumerBackend. Validates the calls and runs the loop of poll(). Its parts keep most of the state.
 ///
-/// Threading: one thread at a time, enforced by Guard; any thread may call wakeup() and metrics(). ConsumerShared holds
-/// the state shared with the driver. Its mutex is never held during a listener, callback or wait.
+/// Threading: one thread at a time, enforced by Guard; any thread may call wakeup(), metrics() and health().
+/// ConsumerShared holds the state shared with the driver. Its mutex is never held during a listener, callback or wait.
 class NetworkConsumer final : public detail::ConsumerBackend {
  public:
   NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
@@ -76,6 +77,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Result<ConsumerGroupMetadata> groupMetadata() override;
   Status enforceRebalance(std::string reason) override;
   Result<Metrics> metrics() override;
+  [[nodiscard]] Health health() const override { return healthOf(thread_->log()); }
   [[nodiscard]] bool suitsTransactions() const noexcept override {
     return !settings_.autoCommit && settings_.fetch.readCommitted;
   }

@@ -562,6 +562,7 @@ void NetworkShareConsumer::beginClose(Millis timeout) {
     return;
   }
 
+  reportEnd(client_->log(), "the share consumer is closed");
   // Send the outcomes that are already decided. Closing accepts nothing by itself, because the application may not have
   // finished the last records. The broker releases those.
   submit(/*isPoll=*/false);

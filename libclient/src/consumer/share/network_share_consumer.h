@@ -14,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/health_board.h"
 #include "base/process.h"
 #include "base/result.h"
 #include "consumer/common/unfinished_records.h"
@@ -41,6 +42,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) override;
   Result<std::optional<Millis>> acquisitionLockTimeoutMs() override;
   Result<Metrics> metrics() override;
+  [[nodiscard]] Health health() const override { return healthOf(client_->log()); }
   void wakeup() noexcept override;
   Status close(Millis timeout) override;
   Result<int> readyDescriptor() override;

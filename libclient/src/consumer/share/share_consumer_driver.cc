@@ -17,6 +17,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "base/health_board.h"
 #include "client/errors/cause.h"
 #include "consumer/common/needs_report.h"
 
@@ -52,7 +53,8 @@ ShareConsumerDriver::ShareConsumerDriver(const ShareSettings& settings, ShareCon
       fetchLog_(client.log(), {.activity = "fetch"}),
       acknowledgeLog_(client.log(), {.activity = "acknowledge records of",
                                      .advice = "they may be delivered again",
-                                     .warnAfter = Duration::zero()}),
+                                     .warnAfter = Duration::zero(),
+                                     .affectsHealth = false}),
       coordinator_(client.coordinators(), settings.groupId, settings.requestTimeout,
                    [this](const Status& found) {
                      if (!found) perform(membership_.onFailure(found.error(), clock_.now()));
@@ -116,6 +118,7 @@ void ShareConsumerDriver::takeApplicationRequests() {
 
   // A new subscription. An empty one means unsubscribe().
   if (!topics) return;
+  clearProblem(client_.log(), &membership_);  // the application has polled again, or no longer has to
   client_.metadata().setTopics({topics->begin(), topics->end()});
   needsRouting_ = true;
   if (topics->empty()) {
@@ -161,10 +164,11 @@ void ShareConsumerDriver::runMembership(TimePoint now) {
     const TimePoint pollBy = shared_.polledAt() + settings_.maxPollInterval;
     runAgainBy(pollBy);
     if (now >= pollBy) {
-      client_.log().warn(
-          "leaving {}: poll() was not called within max.poll.interval.ms ({}); raise it, or lower "
-          "max.poll.records",
+      const std::string problem = formatted(
+          "leaving {}: poll() was not called within max.poll.interval.ms ({}); raise it, or lower max.poll.records",
           group_, settings_.maxPollInterval.count());
+      client_.log().warn("{}", problem);
+      reportLastingProblem(client_.log(), &membership_, problem);
       membership_.leave();
       rejoinAtNextPoll();
     }

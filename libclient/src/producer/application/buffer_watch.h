@@ -4,6 +4,7 @@
 #include <chrono>
 #include <new>
 
+#include "base/health_board.h"
 #include "client/logging/stall_log.h"
 #include "producer/accumulator/memory_pool.h"
 #include "producer/application/alarm.h"
@@ -17,7 +18,7 @@ class BufferWatch {
   BufferWatch(net::Loop& loop, const MemoryPool& pool, const Log& log)
       : loop_(loop),
         pool_(pool),
-        isEnabled_(log.enabled(LogLevel::Warn)),
+        isEnabled_(watchesStalls(log)),
         stalls_(log, {.activity = "accept", .advice = "send() fails after max.block.ms", .memory = 2 * kInterval}),
         alarm_(loop, [this] { check(); }) {}
 

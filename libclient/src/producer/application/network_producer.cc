@@ -477,6 +477,7 @@ void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)>
 
 void NetworkProducer::beginClose(Millis timeout) {
   closing_.store(true, std::memory_order_release);
+  reportEnd(client_->log(), "the producer is closed");
   // Fail the sends that wait for memory. Their records are in no batch yet, so close() would not wait for them.
   accumulator_.pool().endWaits();
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/health_board.h"
 #include "base/process.h"
 #include "base/random.h"
 #include "base/result.h"
@@ -51,6 +52,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Status close(Millis timeout) override;
   [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic) override;
   [[nodiscard]] Metrics metrics() const override;
+  [[nodiscard]] Health health() const override { return healthOf(client_->log()); }
   [[nodiscard]] Status trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Result<std::int32_t> tryPartitionCount(std::string_view name) override;
   [[nodiscard]] Status whenWritable(DoneCallback callback) override;

@@ -28,6 +28,7 @@
 
 #include "base/check.h"
 #include "base/format.h"
+#include "base/health_board.h"
 #include "base/simulation.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
@@ -958,6 +959,7 @@ void Sender::failAll(const Error& error, SenderActions& actions) {
 }
 
 void Sender::abort(const Error& error, SenderActions& actions) {
+  if (error.code() != ErrorCode::Closed) reportEnd(log_, "the producer has failed: " + error.message());
   stop(error);
   failAll(error, actions);
   completer_.releaseHeld(actions);

@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/format.h"
+#include "base/health_board.h"
 #include "client/errors/reaction.h"
 #include "producer/transaction/transaction_requests.h"
 
@@ -48,8 +49,15 @@ void TransactionDriver::logState() noexcept {
   // Every close() ends in Fatal, which deserves no warning.
   if (state != TransactionState::Fatal || error.code() == ErrorCode::Closed) return;
   const bool isFenced = error.code() == ErrorCode::ProducerFenced || error.code() == ErrorCode::InvalidProducerEpoch;
-  log_.warn("the transactional producer has failed: {} ({}){}", cause, errorName(error.code()),
-            isFenced ? "; another producer has its transactional.id, or transaction.timeout.ms has passed" : "");
+  std::string problem;
+  try {
+    problem =
+        formatted("the transactional producer has failed: {} ({}){}", cause, errorName(error.code()),
+                  isFenced ? "; another producer has its transactional.id, or transaction.timeout.ms has passed" : "");
+    log_.warn("{}", problem);
+  } catch (const std::bad_alloc&) {  // the producer is unhealthy even without a text
+  }
+  reportEnd(log_, problem);
 }
 
 void TransactionDriver::publish() noexcept {
