@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "client/commit_parts.h"
 #include "client/errors/cause.h"
 #include "protocol/field_versions.h"
 
@@ -497,8 +498,8 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
     if (response) hooks_.responded(sentAt);
     onCommitResponse(node, pending, generation, std::move(response));
   };
-  network_.send<protocol::OffsetCommitRequest>(node, client::Channel::Coordinator, std::move(request), options,
-                                               lifetime_.guard(std::move(onResponse)));
+  client::sendInParts(network_, node, client::Channel::Coordinator, std::move(request), options,
+                      lifetime_.guard(std::move(onResponse)));
 }
 
 void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/format.h"
+#include "client/commit_parts.h"
 #include "client/errors/cause.h"
 #include "client/network/node_versions.h"
 #include "protocol/22_init_producer_id.h"
@@ -192,13 +193,15 @@ struct CoordinatorRequest {
     options.timeout = settings.requestTimeout;
     // libc++ aligns a std::function too strictly for an InlineFunction.
     auto callback = std::make_unique<decltype(done)>(std::move(done));
-    network.send(
-        node, client::Channel::General, std::move(message), options,
-        [read, callback = std::move(callback)](Result<typename Message::Response> result) {
-          if (result) return (*callback)(read(*result));
-          const Error& error = result.error();
-          (*callback)({.error = error.code() == ErrorCode::MalformedResponse ? unusable(error.context()) : error});
-        });
+    auto onResponse = [read, callback = std::move(callback)](Result<typename Message::Response> result) {
+      if (result) return (*callback)(read(*result));
+      const Error& error = result.error();
+      (*callback)({.error = error.code() == ErrorCode::MalformedResponse ? unusable(error.context()) : error});
+    };
+    if constexpr (std::is_same_v<Message, protocol::TxnOffsetCommitRequest>)
+      client::sendInParts(network, node, client::Channel::General, std::move(message), options, std::move(onResponse));
+    else
+      network.send(node, client::Channel::General, std::move(message), options, std::move(onResponse));
   }
 };
 
