@@ -1,9 +1,9 @@
-// A service with a health check at /health, and metrics for Prometheus at /metrics:
+// A service with a liveness check at /live, a health check at /health, and metrics for Prometheus at /metrics:
 //
 //     health-check SERVERS TOPIC PORT MAX_POLL_SECONDS
 //
 // One thread copies TOPIC to TOPIC-copy, and hangs on a record with the value "hang". The main thread serves the pages.
-// It can do so while the other thread is stuck, because any thread may call metrics().
+// It can do so while the other thread is stuck, because any thread may call health() and metrics().
 
 #include <arpa/inet.h>
 #include <klamm/consumer.h>
@@ -50,7 +50,7 @@ void copyRecords(Consumer& consumer, Producer& producer, const std::string& to) 
 }
 
 /// Checks only that the polling thread is alive. A restart would not help against lag or an unreachable cluster.
-bool isHealthy(const Consumer& consumer, int maxPollSeconds) {
+bool isAlive(const Consumer& consumer, int maxPollSeconds) {
   return std::ranges::none_of(consumer.metrics(), [&](const klamm::Metric& metric) {
     return metric.name == "last-poll-seconds-ago" && metric.value >= maxPollSeconds;
   });
@@ -62,7 +62,9 @@ std::string response(const std::string& status, const std::string& body) {
          body;
 }
 
-// The rest is a minimal HTTP server. A real service would add the two pages to the server that it already has.
+std::string unavailable(const std::string& why) { return response("503 Service Unavailable", why + "\n"); }
+
+// The rest is a minimal HTTP server. A real service would add the three pages to the server that it already has.
 
 int listenOn(std::uint16_t port) {
   sockaddr_in address = {};
@@ -129,9 +131,14 @@ int main(int argc, char** argv) try {
   const auto respond = [&](std::string_view request) {
     if (request.starts_with("GET /metrics "))
       return response("200 OK", klamm::toPrometheus({consumer.metrics(), producer.metrics()}));
-    if (!request.starts_with("GET /health ")) return response("404 Not Found", "no such page\n");
-    if (isHealthy(consumer, maxPollSeconds)) return response("200 OK", "healthy\n");
-    return response("503 Service Unavailable", "the consumer has stopped polling\n");
+    const bool asksHealth = request.starts_with("GET /health ");
+    if (!asksHealth && !request.starts_with("GET /live ")) return response("404 Not Found", "no such page\n");
+    if (!isAlive(consumer, maxPollSeconds)) return unavailable("the consumer has stopped polling");
+    if (!asksHealth) return response("200 OK", "alive\n");
+    for (const klamm::Health& health : {consumer.health(), producer.health()}) {
+      if (!health.isHealthy()) return unavailable(health.problem);
+    }
+    return response("200 OK", "healthy\n");
   };
   auto copier = std::async(std::launch::async, [&] { copyRecords(consumer, producer, topic + "-copy"); });
   while (copier.wait_for(0s) != std::future_status::ready) serveOne(listener, respond);

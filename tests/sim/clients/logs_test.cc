@@ -7,6 +7,7 @@
 #include <klamm/producer.h>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
 #include <functional>
 #include <iterator>
@@ -121,6 +122,7 @@ TEST_F(ClientLogs, HaveNoWarningForTopicCreationRebalancesARollingRestartAndClos
       (void)first.poll(Millis(500));
       (void)second.poll(Millis(500));
       world_.sleep(Millis(500));
+      EXPECT_EQ(writer.health().problem + transactional.health().problem + first.health().problem, "");
     }
     EXPECT_FALSE(first.assignment().empty() || second.assignment().empty());
   });
@@ -146,7 +148,11 @@ TEST_F(ClientLogs, SummarizeFailingFetchesOnceAMinuteAndReportTheRecovery) {
     deny(Api::Fetch, ErrorCode::UnknownServerError, 70);
     read(reader, 4);
     EXPECT_EQ(warnings_, std::vector<std::string>());
-    read(reader, 70);
+    EXPECT_EQ(reader.health().problem, "");
+    read(reader, 60);
+    EXPECT_PRED2(beginsLike, reader.health().problem, "cannot fetch orders-0, orders-1, orders-2 and 9 more for 6");
+    read(reader, 10);
+    EXPECT_EQ(reader.health().problem, "");
   });
   expectWarning("cannot fetch orders-0, orders-1, orders-2 and 9 more for ... s: broker ...", 2);
   EXPECT_EQ(warnings_.size(), 2U);
@@ -209,6 +215,47 @@ TEST_F(ClientLogs, NameBrokersThatAreDownAndPartitionsWithoutALeader) {
   EXPECT_GT(count(warnings_, "cannot reach broker-...:9092... for ... s: "), 0);
   expectWarning("cannot fetch orders-0 for ... (NETWORK_EXCEPTION)");
   expectWarning("cannot send to orders-0 for ... (NETWORK_EXCEPTION)");
+}
+
+TEST_F(ClientLogs, HealthIsBadThroughoutAnOutageEvenWithoutALoggerAndThenRecovers) {
+  const auto outage = [&](void (Cluster::*begin)(int), void (Cluster::*end)(int)) {
+    Writer writer(config().setLogger(nullptr));
+    Reader reader(member().setLogger(nullptr));
+    Admin admin(config().setLogger(nullptr));
+    reader.subscribe({"orders"});
+    const auto workAndCountProblems = [&] {
+      writer.sendOrQueue({.topic = "orders", .value = "x"}, [](const RecordMetadata&, const Error&) {});
+      (void)admin.listTopics();
+      read(reader, 1);
+      return std::ranges::count(std::array{writer.health(), reader.health(), admin.health()}, false,
+                                &Health::isHealthy);
+    };
+    for (int second = 0; second < 10; ++second) EXPECT_EQ(workAndCountProblems(), 0);
+
+    for (int broker = 1; broker <= 3; ++broker) (cluster_.*begin)(broker);
+    for (int second = 0; second < 10; ++second) workAndCountProblems();
+    for (int second = 10; second < 300; ++second) ASSERT_EQ(workAndCountProblems(), 3) << "after " << second << " s";
+
+    for (int broker = 1; broker <= 3; ++broker) (cluster_.*end)(broker);
+    for (int second = 0; second < 30; ++second) workAndCountProblems();
+    EXPECT_EQ(writer.health().problem + reader.health().problem + admin.health().problem, "");
+  };
+  play([&] {
+    outage(&Cluster::freeze, &Cluster::thaw);
+    outage(&Cluster::crash, &Cluster::restart);
+  });
+}
+
+TEST_F(ClientLogs, HealthForgetsWorkThatIsNoLongerTried) {
+  play([&] {
+    Reader reader(config());
+    reader.assign({{"ordres", 0}});
+    read(reader, 8);
+    EXPECT_PRED2(beginsLike, reader.health().problem, "cannot find topic ordres for ");
+    reader.assign({{"orders", 0}});
+    read(reader, 17);
+    EXPECT_EQ(reader.health().problem, "");
+  });
 }
 
 TEST_F(ClientLogs, AndErrorsPutEachCodeAfterTheWordsThatItDescribes) {

@@ -136,6 +136,20 @@ class ClientMetrics(SystemTest):
         names = set(re.findall(r"^kafka_\w+", served, re.M))
         self.assertEqual(set(re.findall(r"kafka_\w+", RULES)) - names, set())
 
+    def test_the_example_says_why_it_is_unhealthy_and_stays_alive(self):
+        broker, _ = self.start_broker("t", "t-copy")
+        example = self.spawn(BIN / "health-check", broker.bootstrap, "t", "0", "60", stdout=subprocess.PIPE)
+        address = "127.0.0.1:" + example.stdout.readline().decode().split()[-1]
+
+        def get(page):
+            return http_request(address, "GET", page, None, {})
+
+        self.assertEqual(get("/health")[0], 200)
+        broker.kill()
+        wait_until(lambda: get("/health")[0] == 503, "status 503")
+        self.assertIn("cannot ", str(get("/health")))
+        self.assertEqual(get("/live")[0], 200)
+
     def test_each_alert_fires_for_its_fault_only(self):
         self.assertEqual({name for name, _ in ALERTS}, set(re.findall(r"alert: (\w+)", RULES)))
         self.assertEqual({name for _, series in ALERTS for name in series}, set(re.findall(r"kafka_\w+", RULES)))

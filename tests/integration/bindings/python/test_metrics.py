@@ -1,4 +1,4 @@
-"""metrics(), which any thread may call at any time."""
+"""metrics() and health(), which any thread may call at any time."""
 
 import asyncio
 import concurrent.futures
@@ -107,3 +107,30 @@ def test_a_refused_login_counts():
             with pytest.raises(errors.KafkaError):
                 admin.describe_cluster()
             assert values(admin)["failed-authentication-total"] > 0
+
+
+@pytest.mark.parametrize("name", ["Producer", "Consumer", "ShareConsumer", "Admin"])
+async def test_an_idle_client_is_healthy_and_a_closed_one_is_not(kafka, name):
+    config = kafka.client_config() | ({"group.id": "g"} if "Consumer" in name else {})
+    with getattr(klamm, name)(config) as blocking:
+        async with getattr(klamm.aio, name)(config) as awaiting:
+            assert blocking.health() and awaiting.health().is_healthy and awaiting.health().problem == ""
+    for health in blocking.health(), awaiting.health():
+        assert not health and not health.is_healthy and health.problem.endswith(" is closed")
+
+
+def test_health_follows_a_broker_while_another_thread_polls(kafka, member):
+    def await_health(is_healthy):
+        deadline = time.monotonic() + 60
+        while (health := consumer.health()).is_healthy != is_healthy:
+            assert time.monotonic() < deadline, health
+            time.sleep(0.01)
+        return health
+
+    kafka.kill(1)
+    with klamm.Consumer(member, ["t"]) as consumer, concurrent.futures.ThreadPoolExecutor() as pool:
+        polling = pool.submit(consumer.poll, 60)
+        assert await_health(False).problem.startswith("cannot reach ")
+        kafka.start(1)
+        assert polling.result()
+        await_health(True)
