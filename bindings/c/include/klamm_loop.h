@@ -90,6 +90,11 @@ KLAMM_API int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, in
 KLAMM_API int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_records_t** records,
                                       klamm_error_t** error);
+/* Sets *result to 1 if klamm_consumer_take() would find `count` records, or if waiting cannot add any, as with a full
+ * buffer. Otherwise sets it to 0, and the records that are buffered now do not make the descriptor readable, until the
+ * next call. Takes nothing. Fails with KLAMM_ILLEGAL_ARGUMENT if `count` exceeds max.poll.records. */
+KLAMM_API int32_t klamm_consumer_has_records(klamm_consumer_t* consumer, size_t count, int32_t* result,
+                                             klamm_error_t** error);
 /* Like klamm_consumer_seek_all(), for records of the last klamm_consumer_take() that you cannot deliver yet. They
  * return to the front of the buffer, the last row first, unless a rebalance or a new leader requires another fetch.
  * Does not block. */
@@ -108,6 +113,9 @@ KLAMM_API void klamm_revocation_free(klamm_revocation_t* revocation);
 KLAMM_API int32_t klamm_consumer_commit_with_retries(klamm_consumer_t* consumer, const klamm_partitions_t* offsets,
                                                      int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done,
                                                      void* user, klamm_error_t** error);
+/* Treats the last commit with this `user`, which must not be NULL, like an interrupted klamm_consumer_commit_sync().
+ * It still makes its first attempt, but no other. Its result is still reported. Does nothing if it has ended. */
+KLAMM_API int32_t klamm_consumer_abandon_commit(klamm_consumer_t* consumer, void* user, klamm_error_t** error);
 /* These work like the functions without "_async". Their results need no poll. */
 KLAMM_API int32_t klamm_consumer_committed_async(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
                                                  int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done,

@@ -167,6 +167,15 @@ int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_reco
   });
 }
 
+int32_t klamm_consumer_has_records(klamm_consumer_t* consumer, size_t count, int32_t* result, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Status {
+    if (result == nullptr) return c::illegalArgument("the output pointer for the result is NULL");
+    KLAMM_TRY_ASSIGN(const bool hasRecords, consumer->backend->hasRecords(count));
+    *result = hasRecords ? 1 : 0;
+    return {};
+  });
+}
+
 int32_t klamm_consumer_pause(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] -> Status {
     return c::isA(partitions) ? consumer->backend->pause(c::partitionsIn(*partitions))

@@ -201,8 +201,12 @@ int32_t klamm_consumer_commit_with_retries(klamm_consumer_t* consumer, const kla
   return c::guarded(consumer, error, [&]() -> Status {
     KLAMM_TRY_ASSIGN(std::optional<OffsetMap> what, offsetsOrAll(offsets));
     return consumer->backend->commitWithRetries(std::move(what), c::timeoutOf(timeout_ms),
-                                                c::Completion(queue, done, user));
+                                                c::Completion(queue, done, user), /*key=*/user);
   });
+}
+
+int32_t klamm_consumer_abandon_commit(klamm_consumer_t* consumer, void* user, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&] { return consumer->backend->abandonCommit(user); });
 }
 
 int32_t klamm_consumer_committed_async(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,

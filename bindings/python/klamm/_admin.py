@@ -9,7 +9,7 @@ from . import _admin_structs as structs
 from . import _admin_types as types
 from . import _arguments, _native, errors
 from . import _c as c
-from ._client import BlockingClient, Backend, blocking
+from ._client import BlockingClient, Backend, blocking, plain
 from ._driver import Call
 from ._library import Handle, partition_list
 from ._types import Config, OffsetAndMetadata, OffsetAndTimestamp, Offsets, Partition, TokenCallback, TopicPartition
@@ -520,6 +520,7 @@ class Admin(BlockingClient[AdminBackend]):
     def __init__(self, config: Config, *, oauth_bearer_token_callback: TokenCallback | None = None) -> None:
         self._start(AdminBackend(config, oauth_bearer_token_callback, blocks=True))
 
+    wakeup = plain(AdminBackend.wakeup)
     close = blocking(AdminBackend.close)
     describe_cluster = blocking(AdminBackend.describe_cluster)
     create_topics = blocking(AdminBackend.create_topics)

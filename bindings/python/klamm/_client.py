@@ -149,6 +149,15 @@ class Backend(abc.ABC):
         """Closes the client without waiting for a broker."""
         getattr(c, f"{self.kind}_close")(handle, 0)
 
+    def wakeup(self) -> None:
+        """Makes all calls that are waiting, or else the next that waits, raise WakeupError. close() is not interrupted.
+
+        The work of such a call goes on in the background, as after a timeout. Only a record that is not queued yet is
+        not sent. Any thread or signal handler may call it. Java has it only for consumers. Never raises.
+        """
+        with contextlib.suppress(errors.IllegalStateError):
+            self.driver.interrupt()
+
     def prepare_exit(self) -> None:
         """Is called when the process ends, before any client is closed."""
 
@@ -228,13 +237,13 @@ class Backend(abc.ABC):
             if self.is_closed:
                 self.reports.failures.forget_callback_errors()
 
-    async def leave(self, error: BaseException | None) -> None:
+    async def leave(self, error: BaseException | None, timeout: float | None = None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
         if error is None:
-            await self.close()
+            await self.close(timeout)
             return
         try:
-            await self.close(None if isinstance(error, (Exception, SystemExit, GeneratorExit)) else EXIT_TIMEOUT)
+            await self.close(timeout if isinstance(error, (Exception, SystemExit, GeneratorExit)) else EXIT_TIMEOUT)
         except Exception as failure:
             self._log_failure(failure)
 
@@ -269,7 +278,7 @@ class Backend(abc.ABC):
         driver, handle = self._driver, self._handle
         if driver is None or handle is None:
             return
-        self.is_closing = True
+        self.is_closing = driver.ignores_interruptions = True
         driver.wake()
         try:
             await self.finish(timeout)

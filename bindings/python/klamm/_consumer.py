@@ -272,8 +272,15 @@ class ConsumerBackend(Backend):
         driver = self.driver
         if self.is_closing and timeout is not None:  # the library's default leaves time for LeaveGroup
             timeout = max(self._deadline(timeout) - monotonic(), 0)
-        request = driver.start(function, self.handle, argument, millis("timeout", timeout))
-        await driver.until(lambda: request.is_done() or self.reader.is_woken())
+        handle = self.handle
+        request = driver.start(function, handle, argument, millis("timeout", timeout))
+        try:
+            await driver.until(lambda: request.is_done() or self.reader.is_woken())
+        finally:
+            # The retries of an interrupted commit would hold up the later commits, and use up the time of close().
+            if function is c.consumer_commit_with_retries and not request.is_done():
+                with contextlib.suppress(errors.KafkaError):  # the consumer may be closed
+                    c.consumer_abandon_commit(handle, request.user)
         self.reader.raise_wakeup()
         return await driver.result(request)
 
@@ -299,7 +306,8 @@ class ConsumerBackend(Backend):
         timeout: in seconds. The default is default.api.timeout.ms.
 
         Raises CommitFailedError if the group has rebalanced without this member, and RebalanceInProgressError while it
-        rebalances. After KafkaTimeoutError or WakeupError, the commit may still succeed.
+        rebalances. After KafkaTimeoutError, the commit may still succeed. A commit that a wakeup, Ctrl-C or a
+        cancellation has interrupted is still sent once, and close() waits for it.
         """
         checked, deadline = _offsets_of(offsets), self._deadline(timeout)
         if self.reader.has_orphaned_listener():
@@ -437,12 +445,12 @@ class ConsumerBackend(Backend):
             self.cursor.is_interrupted = True  # ends the iterators
         await super().close(timeout)
 
-    async def leave(self, error: BaseException | None) -> None:
+    async def leave(self, error: BaseException | None, timeout: float | None = None) -> None:
         if error is not None:
             self.reader.finish_looped(is_unwinding=True)
         elif not self.reader.follows_loop:  # with manual commits, a listener's commit() then covers the last records
             self.reader.finish()
-        await super().leave(error)
+        await super().leave(error, timeout)
 
     def abandon(self, timeout: float = EXIT_TIMEOUT, at_exit: bool = False) -> None:
         if not self.reader.is_polled_elsewhere():  # by a daemon thread
@@ -550,7 +558,8 @@ class ConsumerBase[K, V](Subscriber[ConsumerBackend, K, V]):
 
 
 class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
-    """Reads records, like Java's KafkaConsumer. One thread at a time may use it, except for wakeup() and metrics().
+    """Reads records, like Java's KafkaConsumer. One thread at a time may use it, except for wakeup(), metrics() and
+    health().
 
     Automatic commits cover only finished records. A record is finished when your loop asks for the next one, or when
     you commit it. So `break` leaves the record in hand unfinished, unless you call commit(record) first.
@@ -576,8 +585,12 @@ class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], BlockingClient[Consumer
         limit = seconds("timeout", timeout)
         return self._backend.reader.iterate(lambda: run(self._backend.reader.take_one(limit)))
 
-    def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
+    def poll(self, timeout: float | None = None, *, count: int | None = None) -> list[ConsumerRecord[K, V]]:
         """Returns up to max.poll.records records, like Java's poll().
+
+        count: waits until that many records have arrived, and returns no more. It must not exceed max.poll.records.
+            You get fewer at the timeout, before an error, after a loop that has ended early, among aborted
+            transactions, or if a partition's records exceed max.partition.fetch.bytes.
 
         It finishes the records that the last loop has reached, and returns the others again. It finishes the whole
         last list if no loop has begun on it, if another thread or task has begun one that is still open, or with
@@ -591,7 +604,7 @@ class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], BlockingClient[Consumer
         None of them skips a record.
         """
         reader = self._backend.reader
-        return reader.hand_out_list(run(reader.take(seconds("timeout", timeout))))
+        return reader.hand_out_list(run(reader.take(seconds("timeout", timeout), count=count)))
 
     wakeup = plain(ConsumerBackend.wakeup)
     unsubscribe = blocking(ConsumerBackend.unsubscribe)

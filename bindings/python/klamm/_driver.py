@@ -154,6 +154,9 @@ class Driver:
         self._blocked: set[_BlockedThread] = set()
         self._poller: _BlockedThread | None = None  # the last thread that began to poll
         self._forks = _native.fork_count()
+        self.ignores_interruptions = False  # during a close, which only its timeout ends
+        self._interruptions = 0
+        self._is_interruption_pending = False  # the last one has not ended a wait yet
 
     def is_inherited(self) -> bool:
         return self._forks != _native.fork_count()
@@ -205,6 +208,17 @@ class Driver:
         for wake, condition in self._sleepers.copy().items():
             if condition():
                 wake()
+
+    def interrupt(self) -> None:
+        """Makes all threads that wait, or else the next one, raise WakeupError. A signal handler may call it."""
+        self._is_interruption_pending, self._interruptions = True, self._interruptions + 1
+        for thread in self._blocked.copy():
+            thread.wake()
+
+    def _raise_interruption(self, seen: int) -> None:
+        if (self._is_interruption_pending or self._interruptions != seen) and not self.ignores_interruptions:
+            self._is_interruption_pending = False
+            raise errors.WakeupError("wakeup() interrupted the call")
 
     def wake_soon(self) -> None:
         """Like wake(), but all calls in one turn of the loop share one pass over the waiters."""
@@ -260,7 +274,7 @@ class Driver:
         self.wake()
 
     def _block(self, condition: Condition, deadline: float, descriptor: int | None) -> None:
-        thread = _BlockedThread(self._wakeups)
+        thread, interruptions = _BlockedThread(self._wakeups), self._interruptions
         try:
             self._sleepers[thread.wake] = condition
             self._blocked.add(thread)
@@ -269,6 +283,7 @@ class Driver:
                 left = deadline - monotonic()
                 if condition() or left <= 0:
                     return
+                self._raise_interruption(interruptions)
                 if descriptor is None and self._has_other_poller() and not is_in_hub():
                     thread.sleep(min(left, self._longest_sleep(thread)))
                     self._check_process()

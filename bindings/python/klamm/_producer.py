@@ -13,8 +13,8 @@ Invariants:
   task that admits them, so a missing topic holds up no other.
 - A record whose transaction ends while it waits fails, instead of joining the next one.
 - A transaction cannot commit after one of its sends has timed out waiting for metadata or buffer space.
-- Ctrl-C or a cancellation ends the wait for a transaction call, such as a commit, but not the call. The next such call
-  first waits for it. begin_transaction() does not wait.
+- A wakeup, Ctrl-C or a cancellation ends the wait for a transaction call, such as a commit, but not the call. The next
+  such call first waits for it. begin_transaction() does not wait.
 """
 
 import asyncio
@@ -96,6 +96,7 @@ class ProducerBackend(Backend):
         self._sent_offsets: list[tuple[TransactionLink, Positions]] = []  # of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
+        self.is_drain_over: Condition = bool  # the exactly-once loop sets it, to end its waits after a stop
         self._successors: dict[int, ProducerBackend] = {}
 
         super().__init__(config, token_callback, blocks)
@@ -458,7 +459,7 @@ class ProducerBackend(Backend):
         await driver.result(running[1])
 
     async def _await_call(self, name: str, call: Call, timeout: float) -> None:
-        await self.driver.until(call.is_done, timeout)
+        await self.driver.until(lambda: call.is_done() or self.is_drain_over(), timeout)
         if not call.is_done():
             raise errors.KafkaTimeoutError(f"{name}() continues in the background")
 
@@ -602,8 +603,9 @@ class ProducerBackend(Backend):
         if self.is_closing or self.is_inherited() or not (self._in_transaction or self._ending == "abort_transaction"):
             return
         try:
-            # After Ctrl-C or a cancellation, the program wants to end, and must not wait long for a broker.
-            await self._end_transaction("abort_transaction", math.inf if isinstance(error, Exception) else EXIT_TIMEOUT)
+            # After a wakeup, Ctrl-C or a cancellation, the program wants to end, and must not wait long for a broker.
+            is_stopping = isinstance(error, errors.WakeupError) or not isinstance(error, Exception)
+            await self._end_transaction("abort_transaction", EXIT_TIMEOUT if is_stopping else math.inf)
         except errors.KafkaError as failure:
             log.warning("aborting the transaction: %s", failure)
 
@@ -723,7 +725,8 @@ class Producer[KeyIn = Data, ValueIn = Data](
     delivery.timeout.ms, or 10 seconds if Ctrl-C ends the program. It happens before logging.shutdown(), so call
     atexit.register(handler.flush) if a logging handler buffers lines for Kafka.
 
-    Raises ConfigError for invalid settings. Its methods raise ClosedError after close().
+    Raises ConfigError for invalid settings. Its methods raise ClosedError after close(). Those that wait raise
+    WakeupError after wakeup().
     """
 
     def _send(self, *record: Any) -> None:
@@ -756,6 +759,7 @@ class Producer[KeyIn = Data, ValueIn = Data](
         """
         run(self._backend.close(timeout))
 
+    wakeup = plain(ProducerBackend.wakeup)
     partitions_for = blocking(ProducerBackend.partitions_for)
     poll = blocking(ProducerBackend.poll)
     flush = blocking(ProducerBackend.flush)

@@ -28,8 +28,8 @@ import threading
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any, TypeAlias
 
+from . import _arguments, _library, _native, errors
 from . import _c as c
-from . import _library, _native, errors
 from ._client import EXIT_TIMEOUT, Backend
 from ._clock import monotonic
 from ._driver import Call
@@ -51,6 +51,13 @@ def first_offsets(records: Sequence[ConsumerRecord]) -> Positions:
     return {
         TopicPartition(*key): OffsetAndMetadata(record.offset, "", record.leader_epoch) for key, record in first.items()
     }
+
+
+def _checked_count(handle: _library.Handle, count: int) -> int:
+    """Also raises if it exceeds max.poll.records, which a poll with a timeout of 0 would otherwise not notice."""
+    checked = _arguments.integer("count", count, least=1)
+    _library.number(c.consumer_has_records, handle, checked)
+    return checked
 
 
 @dataclasses.dataclass
@@ -229,8 +236,8 @@ class Reader:
         self._backend.check_usable()
         return self.cursor.iterate(self._decode if self._decoder else None, wait)
 
-    async def poll(self, timeout: float) -> Records:
-        return self.hand_out_list(await self.take(timeout))
+    async def poll(self, timeout: float, count: int | None) -> Records:
+        return self.hand_out_list(await self.take(timeout, count=count))
 
     async def poll_with_offsets(self, timeout: float) -> tuple[Records, Positions]:
         """Also returns the offsets to commit, and ends early if it has only passed markers or aborted records."""
@@ -265,12 +272,16 @@ class Reader:
                 raise
             return []
 
-    async def take(self, timeout: float, is_step: bool = False, progress: _Progress | None = None) -> Records:
+    async def take(
+        self, timeout: float, is_step: bool = False, progress: _Progress | None = None, count: int | None = None
+    ) -> Records:
         """Finishes the last records, and waits for more. The caller hands them out.
 
         is_step: takes one record, for an iterator.
+        count: takes at most that many, and none until the library has them or the timeout has expired.
         """
         handle, cursor = self._backend.handle, self.cursor
+        limit = 1 if is_step else sys.maxsize if count is None else _checked_count(handle, count)
         # A second poll would finish the records of the first. is_caller() is true inside a listener, which may also run
         # while there is no poll, as after a cancelled one. If that is a coroutine, its poll would wait for itself.
         if self._thread is not None or self.listeners.is_caller():
@@ -295,9 +306,9 @@ class Reader:
                 # Another task's close() runs the listeners. The code after this poll must wait for them.
                 if self._backend.is_closing:
                     await self._backend.wait_for_tasks()
-                was_blocked = self._blocked
+                was_blocked, gathers = self._blocked, count is not None and monotonic() < deadline
                 try:
-                    records = self._take_now(handle, 1 if is_step else sys.maxsize, progress)
+                    records = self._take_now(handle, limit, progress, gathers)
                 except Exception as error:
                     # Raising would end the poll while a listener runs. Keep the exception for the next round.
                     if self._may_end_poll():
@@ -313,8 +324,8 @@ class Reader:
                 if is_step and (was_blocked or self._blocked):
                     deadline = monotonic() + max(timeout, _TIME_TO_FETCH)
                 # Offsets without records mean that the poll has passed markers or aborted records. The caller commits
-                # them, or the group would show a lag that never ends.
-                if records or (progress and progress.offsets) or monotonic() >= deadline:
+                # them, or the group would show a lag that never ends. A poll that gathers takes what it has at the end.
+                if records or (progress and progress.offsets) or (monotonic() >= deadline and not gathers):
                     break
                 await self._wait(deadline - monotonic())
 
@@ -358,7 +369,7 @@ class Reader:
         # During a close, take() waits for close() instead, which limits the time for the listeners.
         return self.listeners.is_idle() or self._backend.is_closing
 
-    def _take_now(self, handle: _library.Handle, limit: int, progress: _Progress | None) -> Records:
+    def _take_now(self, handle: _library.Handle, limit: int, progress: _Progress | None, gathers: bool) -> Records:
         backend, listeners = self._backend, self.listeners
         self.raise_wakeup()
         listeners.raise_exception()
@@ -383,6 +394,9 @@ class Reader:
         # A running listener may still seek. A blocked record is at the front of the buffer, and would only be taken and
         # put back again.
         if not listeners.is_idle() or self._blocked:
+            return []
+        # The records stay in the library meanwhile, so neither a commit nor a rebalance can pass them.
+        if gathers and not _library.number(c.consumer_has_records, handle, limit):
             return []
         taken = self.cursor.take(limit)
         if progress:

@@ -219,7 +219,7 @@ class ShareConsumer[K = bytes, V = bytes](ShareBase[K, V], BlockingClient[ShareB
     and the next poll returns the others. Closing, or leaving the `with` block, accepts nothing. With
     share.acknowledgement.mode=explicit, call acknowledge() for each record before you ask for more.
 
-    It has the arguments of Consumer. One thread at a time may use it, except for wakeup() and metrics().
+    It has the arguments of Consumer. One thread at a time may use it, except for wakeup(), metrics() and health().
 
     Raises KafkaError without group.id, and ConfigError for invalid settings or those of consumer groups, such as
     auto.offset.reset. Its methods raise ClosedError after close(), IllegalStateError in a forked child, and

@@ -4,6 +4,7 @@ import contextlib
 import functools
 import inspect
 import itertools
+import math
 from collections.abc import Awaitable, Callable, Collection
 from typing import Any
 
@@ -19,6 +20,8 @@ from ._types import TopicPartition
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
 _POLL_TIMEOUT = 0.1  # seconds; resets are committed between polls
+_DRAIN_TIMEOUT = 10.0  # seconds for which the loop still waits for the brokers after a wakeup
+_TIME_TO_LEAVE = 2.0  # seconds to close the consumer after that
 
 
 class TransformLoop:
@@ -38,19 +41,31 @@ class TransformLoop:
         self._max_attempts = _arguments.integer("max_attempts", max_attempts, least=1)
         self._failures = 0
         self._refused_since: float | None = None
+        self._drain_ends = math.inf
 
     async def run(self) -> None:
         consumer = self._consumer
         c.consumer_hold_for_transactions(consumer.handle, 1)
         try:
+            self._producer.is_drain_over = self._is_drain_over
             with contextlib.suppress(errors.WakeupError):
                 while True:
                     await self._step()
+            self._note_stop()
             with contextlib.suppress(errors.WakeupError):
                 await self._commit_resets([])
         finally:
+            self._producer.is_drain_over = bool
             with contextlib.suppress(errors.KafkaError):  # the consumer may be closed
                 c.consumer_hold_for_transactions(consumer.handle, 0)
+
+    def _note_stop(self) -> None:
+        self._drain_ends = min(self._drain_ends, monotonic() + _DRAIN_TIMEOUT)
+
+    def _is_drain_over(self) -> bool:
+        if self._consumer.cursor.is_interrupted:
+            self._note_stop()
+        return monotonic() >= self._drain_ends
 
     async def _step(self) -> None:
         try:
@@ -95,6 +110,8 @@ class TransformLoop:
         begun = monotonic()
         try:
             await self._transact(records, offsets)
+        except errors.WakeupError:  # from a call of the function, whose transaction is aborted
+            raise
         except errors.KafkaError as error:
             self._failures += not self._may_be_rebalance(error, begun)
             may_repeat = error.abortable or isinstance(error, errors.RegistryUnavailableError)
@@ -133,7 +150,7 @@ class TransformLoop:
                 self._consumer.reader.finish()
         except BaseException as error:
             if not getattr(error, "abortable", False):  # the outcome is unknown, so only the group's offsets are right
-                await self._consumer.leave(error)
+                await self._consumer.leave(error, _TIME_TO_LEAVE if self._is_drain_over() else None)
             raise
 
     async def _repeat(self, operation: Callable[[], Awaitable[None]]) -> None:
@@ -141,6 +158,8 @@ class TransformLoop:
             try:
                 await operation()
                 return
+            except errors.WakeupError:  # the producer's wakeup() also ends the loop only after this transaction
+                self._consumer.wakeup()
             except errors.KafkaTimeoutError:
                 if attempt >= self._max_attempts or self._consumer.cursor.is_interrupted:
                     raise
@@ -159,9 +178,10 @@ def consume_transform_produce[K, V](
     see a record again. The same limit applies to RegistryUnavailableError. Failures because of a rebalance count only
     after max.poll.interval.ms. The offset that a reset chooses is committed before its partition is read.
 
-    Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the exception on, but
-    returns for a WakeupError. If the outcome of a commit is unknown, it closes the consumer; a new one resumes at the
-    right offset.
+    Returns after consumer.wakeup(), once the current transaction has ended. If the brokers take more than 10 seconds
+    for that, it raises KafkaTimeoutError. If `transform` raises, the loop aborts, rewinds and passes the exception on,
+    but returns for a WakeupError. If the outcome of a commit is unknown, it closes the consumer; a new one resumes at
+    the right offset.
 
     A bad record ends the loop. To handle it in `transform`, let your deserializer return a placeholder instead.
     A serializer that waits for its schema longer than max.block.ms also ends it.

@@ -1,6 +1,7 @@
 """The clients for asyncio. They run on the caller's loop, and have the methods of the blocking ones.
 
-A client may be created outside a loop. Use it only on the loop's thread, except for metrics().
+A client may be created outside a loop. Use it only on the loop's thread, except for metrics() and health().
+To stop a call that waits, cancel its task.
 """
 
 import asyncio
@@ -164,8 +165,8 @@ class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], AsyncClient[ConsumerBac
     def records(self, timeout: float | None = None) -> AsyncIterator[ConsumerRecord[K, V]]:
         return _Records(self, _arguments.seconds("timeout", timeout))
 
-    async def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
-        return await self._backend.reader.poll(_arguments.seconds("timeout", timeout))
+    async def poll(self, timeout: float | None = None, *, count: int | None = None) -> list[ConsumerRecord[K, V]]:
+        return await self._backend.reader.poll(_arguments.seconds("timeout", timeout), count)
 
     records.__doc__, poll.__doc__ = _consumer.Consumer.records.__doc__, _consumer.Consumer.poll.__doc__
     unsubscribe = awaiting(ConsumerBackend.unsubscribe)

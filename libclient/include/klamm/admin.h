@@ -58,6 +58,10 @@ struct AdminResult {
 ///   the coordinator in their results unset.
 /// - listOffsets and describeProducers fail with NotLeaderOrFollowerException on the wrong broker.
 ///
+/// To end all waits for its futures at a stop request, close the client:
+///
+///     const std::stop_callback onStop(stop, [&] { admin.close(0ms); });
+///
 /// Behaves like org.apache.kafka.clients.admin.KafkaAdminClient in Kafka 4.4.
 ///
 /// Threading: thread-safe. Do not destroy or move the client while another thread uses it. In a forked child, every

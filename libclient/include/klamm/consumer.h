@@ -15,6 +15,7 @@
 #include <klamm/interceptor.h>
 #include <klamm/rebalance_listener.h>
 #include <klamm/timeout.h>
+#include <klamm/wait_limit.h>
 
 #include <chrono>
 #include <concepts>
@@ -57,9 +58,10 @@ struct ConsumerOptions {
 /// your calls to the consumer. A consumer that does not poll for max.poll.interval.ms
 /// leaves its group.
 ///
-/// Besides the exceptions listed for each method, blocking calls throw WakeupException after wakeup() and
-/// TimeoutException on timeout. Calls throw IllegalStateException if the consumer is closed, moved from or in the wrong
-/// state. A call without an explicit timeout blocks for up to default.api.timeout.ms. A Timeout is any duration.
+/// A Timeout is any duration. A WaitLimit is a duration, a stop token or both. Without a duration, a call blocks for up
+/// to default.api.timeout.ms. Besides the exceptions listed for each method, such a call throws TimeoutException on
+/// timeout, and WakeupException after wakeup() or a stop request. Calls throw IllegalStateException if the consumer is
+/// closed, moved from or in the wrong state.
 ///
 /// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call health(),
 /// metrics() and wakeup(). Only wakeup() is safe in a signal handler:
@@ -147,19 +149,14 @@ class Consumer {
 
   /// Commits offsets and waits for the result. By default, commits the offsets that follow all records returned by
   /// poll(). Retries transient failures. Throws CommitFailedException if the group has rebalanced without this member,
-  /// and RebalanceInProgressException during a rebalance.
-  void commitSync();
-  void commitSync(Timeout timeout);
-  void commitSync(OffsetMap offsets);
-  void commitSync(OffsetMap offsets, Timeout timeout);
+  /// and RebalanceInProgressException during a rebalance. Offsets that exceed the broker's limit of 1 MB are sent in
+  /// parts, so a commit that fails may have stored some.
+  void commitSync(const WaitLimit& limit = {});
+  void commitSync(OffsetMap offsets, const WaitLimit& limit = {});
   /// Commits the offset after `record`, with its leader epoch. That also covers the partition's earlier records.
   template <class RecordKey, class RecordValue>
-  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record) {
-    commitSync(offsetAfter(record));
-  }
-  template <class RecordKey, class RecordValue>
-  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record, Timeout timeout) {
-    commitSync(offsetAfter(record), timeout);
+  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record, const WaitLimit& limit = {}) {
+    commitSync(offsetAfter(record), limit);
   }
 
   /// Commits offsets without waiting or retrying. Commits reach the broker in call order. Their callbacks run in the
@@ -190,35 +187,35 @@ class Consumer {
   void seekToEnd(const TopicPartitions& partitions = {});
 
   /// Returns the offset of the next record that poll() would return.
-  [[nodiscard]] std::int64_t position(const TopicPartition& partition, std::optional<Timeout> timeout = {});
+  [[nodiscard]] std::int64_t position(const TopicPartition& partition, const WaitLimit& limit = {});
 
   /// Returns the group's committed offset for each partition. Omits partitions that have none.
-  [[nodiscard]] OffsetMap committed(const TopicPartitions& partitions, std::optional<Timeout> timeout = {});
+  [[nodiscard]] OffsetMap committed(const TopicPartitions& partitions, const WaitLimit& limit = {});
 
   /// Returns the first offset of each partition.
-  [[nodiscard]] Offsets beginningOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout = {});
+  [[nodiscard]] Offsets beginningOffsets(const TopicPartitions& partitions, const WaitLimit& limit = {});
 
   /// Returns each partition's last stable offset, or its high watermark with isolation.level=read_uncommitted.
-  [[nodiscard]] Offsets endOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout = {});
+  [[nodiscard]] Offsets endOffsets(const TopicPartitions& partitions, const WaitLimit& limit = {});
 
   /// Finds the first record at or after the given time in each partition. Times are milliseconds since the Unix epoch.
   /// A partition with no such record maps to std::nullopt.
   [[nodiscard]] std::map<TopicPartition, std::optional<OffsetAndTimestamp>> offsetsForTimes(
-      const Offsets& times, std::optional<Timeout> timeout = {});
+      const Offsets& times, const WaitLimit& limit = {});
   /// Takes each time as a time_point of std::chrono::system_clock.
   template <class Duration = std::chrono::system_clock::duration>
   [[nodiscard]] std::map<TopicPartition, std::optional<OffsetAndTimestamp>> offsetsForTimes(
-      const std::map<TopicPartition, std::chrono::sys_time<Duration>>& times, std::optional<Timeout> timeout = {}) {
+      const std::map<TopicPartition, std::chrono::sys_time<Duration>>& times, const WaitLimit& limit = {}) {
     Offsets timestamps;
     for (const auto& [partition, time] : times) timestamps.emplace(partition, detail::timestampOf(time));
-    return offsetsForTimes(timestamps, timeout);
+    return offsetsForTimes(timestamps, limit);
   }
 
   /// Returns a topic's partitions, or an empty list if the topic does not exist.
-  [[nodiscard]] std::vector<PartitionInfo> partitionsFor(const std::string& topic, std::optional<Timeout> timeout = {});
+  [[nodiscard]] std::vector<PartitionInfo> partitionsFor(const std::string& topic, const WaitLimit& limit = {});
 
   /// Returns all topics and their partitions.
-  [[nodiscard]] std::map<std::string, std::vector<PartitionInfo>> listTopics(std::optional<Timeout> timeout = {});
+  [[nodiscard]] std::map<std::string, std::vector<PartitionInfo>> listTopics(const WaitLimit& limit = {});
 
   /// Stops poll() from returning records from these partitions until resume(). Keeps records already fetched.
   void pause(const TopicPartitions& partitions);
@@ -256,8 +253,8 @@ class Consumer {
 
   /// Commits the finished records if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for
   /// up to `timeout`, but no step waits for a broker for longer than request.timeout.ms. The commit leaves a third of
-  /// `timeout`, at most 2 s, for leaving the group. So do a listener's calls without a timeout, but each gets at least
-  /// 1 s.
+  /// `timeout`, at most 2 s, for leaving the group. So do a listener's calls, but each gets at least 1 s. Neither
+  /// wakeup() nor a stop token interrupts them.
   ///
   /// An exception that is unwinding the stack may come from work on records that a loop has only gathered. So the last
   /// poll then counts as unfinished, unless the exception has interrupted its loop. With manual commits, the listener
@@ -455,23 +452,13 @@ ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, detail:
 }
 
 template <class K, class V>
-void Consumer<K, V>::commitSync() {
-  throwIfError(backend_->commitSync(std::nullopt, std::nullopt));
+void Consumer<K, V>::commitSync(const WaitLimit& limit) {
+  throwIfError(backend_->commitSync(std::nullopt, limit));
 }
 
 template <class K, class V>
-void Consumer<K, V>::commitSync(Timeout timeout) {
-  throwIfError(backend_->commitSync(std::nullopt, timeout));
-}
-
-template <class K, class V>
-void Consumer<K, V>::commitSync(OffsetMap offsets) {
-  throwIfError(backend_->commitSync(std::move(offsets), std::nullopt));
-}
-
-template <class K, class V>
-void Consumer<K, V>::commitSync(OffsetMap offsets, Timeout timeout) {
-  throwIfError(backend_->commitSync(std::move(offsets), timeout));
+void Consumer<K, V>::commitSync(OffsetMap offsets, const WaitLimit& limit) {
+  throwIfError(backend_->commitSync(std::move(offsets), limit));
 }
 
 template <class K, class V>
@@ -519,39 +506,39 @@ void Consumer<K, V>::seekToEnd(const TopicPartitions& partitions) {
 }
 
 template <class K, class V>
-std::int64_t Consumer<K, V>::position(const TopicPartition& partition, std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->position(partition, timeout));
+std::int64_t Consumer<K, V>::position(const TopicPartition& partition, const WaitLimit& limit) {
+  return valueOrThrow(backend_->position(partition, limit));
 }
 
 template <class K, class V>
-OffsetMap Consumer<K, V>::committed(const TopicPartitions& partitions, std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->committed(partitions, timeout));
+OffsetMap Consumer<K, V>::committed(const TopicPartitions& partitions, const WaitLimit& limit) {
+  return valueOrThrow(backend_->committed(partitions, limit));
 }
 
 template <class K, class V>
-auto Consumer<K, V>::beginningOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout) -> Offsets {
-  return valueOrThrow(backend_->beginningOffsets(partitions, timeout));
+auto Consumer<K, V>::beginningOffsets(const TopicPartitions& partitions, const WaitLimit& limit) -> Offsets {
+  return valueOrThrow(backend_->beginningOffsets(partitions, limit));
 }
 
 template <class K, class V>
-auto Consumer<K, V>::endOffsets(const TopicPartitions& partitions, std::optional<Timeout> timeout) -> Offsets {
-  return valueOrThrow(backend_->endOffsets(partitions, timeout));
+auto Consumer<K, V>::endOffsets(const TopicPartitions& partitions, const WaitLimit& limit) -> Offsets {
+  return valueOrThrow(backend_->endOffsets(partitions, limit));
 }
 
 template <class K, class V>
-std::map<TopicPartition, std::optional<OffsetAndTimestamp>> Consumer<K, V>::offsetsForTimes(
-    const Offsets& times, std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->offsetsForTimes(times, timeout));
+std::map<TopicPartition, std::optional<OffsetAndTimestamp>> Consumer<K, V>::offsetsForTimes(const Offsets& times,
+                                                                                            const WaitLimit& limit) {
+  return valueOrThrow(backend_->offsetsForTimes(times, limit));
 }
 
 template <class K, class V>
-std::vector<PartitionInfo> Consumer<K, V>::partitionsFor(const std::string& topic, std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->partitionsFor(topic, timeout));
+std::vector<PartitionInfo> Consumer<K, V>::partitionsFor(const std::string& topic, const WaitLimit& limit) {
+  return valueOrThrow(backend_->partitionsFor(topic, limit));
 }
 
 template <class K, class V>
-std::map<std::string, std::vector<PartitionInfo>> Consumer<K, V>::listTopics(std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->listTopics(timeout));
+std::map<std::string, std::vector<PartitionInfo>> Consumer<K, V>::listTopics(const WaitLimit& limit) {
+  return valueOrThrow(backend_->listTopics(limit));
 }
 
 template <class K, class V>

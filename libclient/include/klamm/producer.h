@@ -10,6 +10,7 @@
 #include <klamm/detail/producer_backend.h>
 #include <klamm/detail/producer_interceptors.h>
 #include <klamm/detail/scratch_bytes.h>
+#include <klamm/detail/stop_request.h>
 #include <klamm/exceptions.h>
 #include <klamm/health.h>
 #include <klamm/interceptor.h>
@@ -19,18 +20,24 @@
 #include <klamm/send_future.h>
 #include <klamm/serializer.h>
 #include <klamm/timeout.h>
+#include <klamm/wait_limit.h>
 
 #include <concepts>
 #include <exception>
 #include <memory>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace klamm {
+
+namespace detail {
+class TransformLoop;
+}  // namespace detail
 
 /// Objects that Java configures by class name. A built-in type or one with a Codec needs no serializer.
 template <class K, class V>
@@ -59,6 +66,9 @@ struct ProducerOptions {
 ///
 /// Callbacks for a partition's successful records run in send order. A failure is reported as soon as it is known, so
 /// its callback may run before the callbacks of earlier records.
+///
+/// Each call that waits takes a stop token, except for close(), which only its timeout ends. A stop request ends the
+/// wait within 50 ms, as a timeout would, but with the error Wakeup. It has no effect on a call that need not wait.
 ///
 /// If K and V are std::string_view or BytesView, a record costs one copy, into the batch, and no allocation.
 ///
@@ -101,7 +111,13 @@ class Producer {
 
   /// Queues a record and returns a future for the result, which costs one allocation per record. The future's get()
   /// returns the metadata or throws the error. A failure is logged if you discard the future; see SendFuture.
-  [[nodiscard]] SendFuture send(const Record& record);
+  [[nodiscard]] SendFuture send(const Record& record) { return send(record, std::stop_token()); }
+
+  /// Like the two above, but a stop request ends the wait for metadata or memory. The record then fails with Wakeup,
+  /// and is not sent. A record that is already queued stays so.
+  void send(const Record& record, SendCallback callback, const std::stop_token& stop);
+  template <class = void>  // so that `{}` means no callback
+  [[nodiscard]] SendFuture send(const Record& record, const std::stop_token& stop);
 
   /// Sends a consumed record to `topic` with its original bytes and headers, e.g. to a dead-letter topic. Changes to
   /// its key or value are ignored. No serializer runs, and interceptors see the record without key and value. The
@@ -117,23 +133,29 @@ class Producer {
   ///     producer.forward(e.record(), "dead-letters", {{"reason", e.what()}}).get();
   template <class ConsumedKey, class ConsumedValue>
   void forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-               const HeaderList& addedHeaders, SendCallback callback);
+               const HeaderList& addedHeaders, SendCallback callback, const std::stop_token& stop = {});
   template <class ConsumedKey, class ConsumedValue, class Headers = HeaderList>  // so that `{}` means no callback
     requires std::convertible_to<const Headers&, HeaderList>
   [[nodiscard]] SendFuture forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                                   const Headers& addedHeaders);
+                                   const Headers& addedHeaders) {
+    return forward(record, topic, addedHeaders, std::stop_token());
+  }
+  template <class ConsumedKey, class ConsumedValue, std::same_as<std::stop_token> Stop>
+  [[nodiscard]] SendFuture forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                                   const HeaderList& addedHeaders, const Stop& stop);
 
   /// Sends all queued records immediately. Blocks until each has succeeded or failed and its callback has run, for up
   /// to delivery.timeout.ms. Throws IllegalStateException if called from a callback.
-  void flush();
-
-  /// Like flush(), but throws TimeoutException after `timeout`. The remaining records stay queued and are still sent.
-  void flush(Timeout timeout);
+  ///
+  /// `limit` is a duration, a stop token or both. After its TimeoutException or WakeupException, the remaining records
+  /// stay queued and are still sent.
+  void flush(const WaitLimit& limit = {});
 
   // Transactions. These calls need transactional.id. With it, send() works only inside a transaction. Each call blocks
   // for up to max.block.ms. Make one call at a time, and none from a callback. Handle exceptions as follows:
   //
-  //   TimeoutException                 The operation continues in the background. Repeat the same call, or close().
+  //   TimeoutException,                The operation continues in the background. Repeat the same call, or close().
+  //   WakeupException
   //   TransactionAbortableException,   Call abortTransaction(). The producer remains usable. Until then, send() and
   //   CommitFailedException            commitTransaction() throw the same error.
   //   IllegalStateException            The call is not allowed now and had no effect.
@@ -144,7 +166,7 @@ class Producer {
 
   /// Prepares the producer for transactions. Call it once, before the other calls. Fences earlier producers with the
   /// same transactional.id and aborts any transaction that they left open.
-  void initTransactions();
+  void initTransactions(const std::stop_token& stop = {});
 
   /// Starts a transaction. Never blocks, so a callback may call it.
   void beginTransaction();
@@ -152,19 +174,20 @@ class Producer {
   /// Adds a consumer group's offsets to the transaction. They take effect only if the transaction commits. Pass the
   /// offset of the next record to read, and the current Consumer::groupMetadata(). Throws CommitFailedException if the
   /// group has rebalanced since then. After a timeout, you may abort instead of repeating the call.
-  void sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group);
+  void sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                const std::stop_token& stop = {});
 
   /// Sends all queued records, waits for their callbacks and commits the transaction. If any record failed, throws
   /// TransactionAbortableException with the first failure in its message.
-  void commitTransaction();
+  void commitTransaction(const std::stop_token& stop = {});
 
   /// Aborts the transaction. Queued records are not sent, and fail with TransactionAborted. Without
   /// transaction.version 2, it first finishes the retries of records that were sent.
-  void abortTransaction();
+  void abortTransaction(const std::stop_token& stop = {});
 
   /// Returns a topic's partitions. Blocks for up to max.block.ms.
   /// Errors include TimeoutException and TopicAuthorizationException.
-  [[nodiscard]] std::vector<PartitionInfo> partitionsFor(std::string_view topic);
+  [[nodiscard]] std::vector<PartitionInfo> partitionsFor(std::string_view topic, const std::stop_token& stop = {});
 
   /// Returns the producer's metrics, under Kafka's names.
   [[nodiscard]] Metrics metrics() const;
@@ -213,6 +236,7 @@ class Producer {
 
  private:
   friend struct detail::SendAccess;
+  friend class detail::TransformLoop;
   using Mode = detail::SendMode;
 
   /// True if keys and values can be sent without a Codec.
@@ -221,20 +245,23 @@ class Producer {
 
   // These return an error if the backend refuses the record, whose callback then never runs.
   [[gnu::always_inline]] inline Status submit(Mode mode, const Record& record, SendCallback&& callback,
-                                              detail::SendState* future = nullptr);
+                                              detail::SendState* future = nullptr,
+                                              const detail::Interruptible* caller = nullptr);
   [[gnu::always_inline]] inline Status enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                                std::optional<BytesView> value, std::span<const Header> headers,
                                                SendCallback&& callback, detail::SendState* future,
+                                               const detail::Interruptible* caller,
                                                std::optional<unsigned> transaction = {});
   [[gnu::noinline]] Status serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
-                                            detail::SendState* future);
+                                            detail::SendState* future, const detail::Interruptible* caller);
   /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
   template <class Next>
   Status intercept(const Record& record, SendCallback&& callback, Next next);
 
   template <class ConsumedKey, class ConsumedValue>
   void forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                    const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future);
+                    const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future,
+                    const std::stop_token& stop);
   void installInterceptors(const Config& config);
   void checkSerializers() const;
 
@@ -283,7 +310,7 @@ inline void Producer<K, V>::send(const Record& record, SendCallback callback) {
 
 template <class K, class V>
 inline Status Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback,
-                                     detail::SendState* future) {
+                                     detail::SendState* future, const detail::Interruptible* caller) {
   if constexpr (kIsBuiltIn) {
     if (!interceptors_ && !options_.keySerializer && !options_.valueSerializer) [[likely]] {
       detail::NumberBytes keyBuffer;
@@ -291,17 +318,24 @@ inline Status Producer<K, V>::submit(Mode mode, const Record& record, SendCallba
       return enqueue(mode, record,
                      record.key ? std::optional(detail::builtInBytes(*record.key, keyBuffer)) : std::nullopt,
                      record.value ? std::optional(detail::builtInBytes(*record.value, valueBuffer)) : std::nullopt,
-                     {record.headers.data(), record.headers.size()}, std::move(callback), future);
+                     {record.headers.data(), record.headers.size()}, std::move(callback), future, caller);
     }
   }
-  return serializeAndSend(mode, record, std::move(callback), future);
+  return serializeAndSend(mode, record, std::move(callback), future, caller);
 }
 
 template <class K, class V>
-SendFuture Producer<K, V>::send(const Record& record) {
+void Producer<K, V>::send(const Record& record, SendCallback callback, const std::stop_token& stop) {
+  throwIfError(submit(Mode::Block, record, std::move(callback), nullptr, detail::StopRequest(stop).ifPossible()));
+}
+
+template <class K, class V>
+template <class>
+SendFuture Producer<K, V>::send(const Record& record, const std::stop_token& stop) {
   SendFuture future;
   SendCallback callback = future.start();
-  throwIfError(submit(Mode::Block, record, std::move(callback), &future.state()));
+  throwIfError(
+      submit(Mode::Block, record, std::move(callback), &future.state(), detail::StopRequest(stop).ifPossible()));
   return future;
 }
 
@@ -315,20 +349,21 @@ void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& r
 template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
 void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                             const HeaderList& addedHeaders, SendCallback callback) {
-  forwardBytes(record, topic, addedHeaders, std::move(callback), nullptr);
+                             const HeaderList& addedHeaders, SendCallback callback, const std::stop_token& stop) {
+  forwardBytes(record, topic, addedHeaders, std::move(callback), nullptr, stop);
 }
 
 template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
 void Producer<K, V>::forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                                  const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future) {
+                                  const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future,
+                                  const std::stop_token& stop) {
   if (record.source.value == nullptr)
     throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
   const unsigned transaction = backend_->transactionNumber();
   const auto sendBytes = [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
     return enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done),
-                   future, transaction);
+                   future, detail::StopRequest(stop).ifPossible(), transaction);
   };
   Record forwarded{.topic = topic, .headers = record.headers};
   for (const Header& header : addedHeaders) forwarded.headers.add(header.key, header.value);
@@ -342,29 +377,23 @@ SendFuture Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedVal
 }
 
 template <class K, class V>
-template <class ConsumedKey, class ConsumedValue, class Headers>
-  requires std::convertible_to<const Headers&, HeaderList>
+template <class ConsumedKey, class ConsumedValue, std::same_as<std::stop_token> Stop>
 SendFuture Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                                   const Headers& addedHeaders) {
+                                   const HeaderList& addedHeaders, const Stop& stop) {
   SendFuture future;
   SendCallback callback = future.start();
-  forwardBytes(record, topic, addedHeaders, std::move(callback), &future.state());
+  forwardBytes(record, topic, addedHeaders, std::move(callback), &future.state(), stop);
   return future;
 }
 
 template <class K, class V>
-void Producer<K, V>::flush() {
-  flush(Millis::max());
+void Producer<K, V>::flush(const WaitLimit& limit) {
+  throwIfError(backend_->flush(limit.timeout.value_or(Millis::max()), detail::StopRequest(limit.stop).ifPossible()));
 }
 
 template <class K, class V>
-void Producer<K, V>::flush(Timeout timeout) {
-  throwIfError(backend_->flush(timeout));
-}
-
-template <class K, class V>
-std::vector<PartitionInfo> Producer<K, V>::partitionsFor(std::string_view topic) {
-  return valueOrThrow(backend_->partitionsFor(topic));
+std::vector<PartitionInfo> Producer<K, V>::partitionsFor(std::string_view topic, const std::stop_token& stop) {
+  return valueOrThrow(backend_->partitionsFor(topic, detail::StopRequest(stop).ifPossible()));
 }
 
 template <class K, class V>
@@ -382,10 +411,11 @@ template <class K, class V>
 inline Status Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                       std::optional<BytesView> value, std::span<const Header> headers,
                                       SendCallback&& callback, detail::SendState* future,
-                                      std::optional<unsigned> transaction) {
+                                      const detail::Interruptible* caller, std::optional<unsigned> transaction) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
-  detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers, .future = future};
+  detail::BytesRecord bytes{
+      .topic = {record.topic.data(), record.topic.size()}, .headers = headers, .future = future, .caller = caller};
   if (record.partition) bytes.partition = *record.partition;
   if (record.timestamp) bytes.timestamp = *record.timestamp;
   if (key) bytes.key = *key;
@@ -397,7 +427,7 @@ inline Status Producer<K, V>::enqueue(Mode mode, const Record& record, std::opti
 
 template <class K, class V>
 Status Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
-                                        detail::SendState* future) {
+                                        detail::SendState* future, const detail::Interruptible* caller) {
   // Otherwise a slow interceptor or serializer could carry the record into the next transaction.
   const unsigned transaction = backend_->transactionNumber();
   return intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
@@ -407,7 +437,7 @@ Status Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendC
     const auto value =
         detail::serialize(options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers},
                           record.value, scratch.value());
-    return enqueue(mode, record, key, value, headers, std::move(done), future, transaction);
+    return enqueue(mode, record, key, value, headers, std::move(done), future, caller, transaction);
   });
 }
 
@@ -438,8 +468,8 @@ void Producer<K, V>::checkSerializers() const {
 }
 
 template <class K, class V>
-void Producer<K, V>::initTransactions() {
-  throwIfError(backend_->initTransactions());
+void Producer<K, V>::initTransactions(const std::stop_token& stop) {
+  throwIfError(backend_->initTransactions(detail::StopRequest(stop).ifPossible()));
 }
 
 template <class K, class V>
@@ -448,18 +478,19 @@ void Producer<K, V>::beginTransaction() {
 }
 
 template <class K, class V>
-void Producer<K, V>::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
-  throwIfError(backend_->sendOffsetsToTransaction(offsets, group));
+void Producer<K, V>::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                              const std::stop_token& stop) {
+  throwIfError(backend_->sendOffsetsToTransaction(offsets, group, detail::StopRequest(stop).ifPossible()));
 }
 
 template <class K, class V>
-void Producer<K, V>::commitTransaction() {
-  throwIfError(backend_->commitTransaction());
+void Producer<K, V>::commitTransaction(const std::stop_token& stop) {
+  throwIfError(backend_->commitTransaction(detail::StopRequest(stop).ifPossible()));
 }
 
 template <class K, class V>
-void Producer<K, V>::abortTransaction() {
-  throwIfError(backend_->abortTransaction());
+void Producer<K, V>::abortTransaction(const std::stop_token& stop) {
+  throwIfError(backend_->abortTransaction(detail::StopRequest(stop).ifPossible()));
 }
 
 template <class K, class V>

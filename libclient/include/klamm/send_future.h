@@ -11,6 +11,7 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <stop_token>
 
 namespace klamm {
 
@@ -40,13 +41,14 @@ class KLAMM_EXPORT SendFuture {
   [[nodiscard]] bool valid() const noexcept { return state_ != nullptr; }
 
   /// Blocks like wait(). Then returns the record's metadata or throws its error.
-  RecordMetadata get();
+  RecordMetadata get(const std::stop_token& stop = {});
 
-  /// Like get(), but returns the record's error instead of throwing it. The result is a std::expected.
-  [[nodiscard]] Result<RecordMetadata> result();
+  /// Like get(), but returns the error instead of throwing it. The result is a std::expected.
+  [[nodiscard]] Result<RecordMetadata> result(const std::stop_token& stop = {});
 
-  /// Blocks until the record has succeeded or failed, for up to delivery.timeout.ms.
-  void wait() const;
+  /// Blocks until the record has succeeded or failed, for up to delivery.timeout.ms. A stop request ends the wait
+  /// with WakeupException. The future then stays valid, also in get() and result(), and the record may still be sent.
+  void wait(const std::stop_token& stop = {}) const;
 
   /// Like wait(), but returns std::future_status::timeout after `timeout`. With a timeout of 0 it only checks, and the
   /// batch keeps lingering.

@@ -11,6 +11,7 @@
 #include <klamm/exceptions.h>
 #include <klamm/health.h>
 #include <klamm/timeout.h>
+#include <klamm/wait_limit.h>
 
 #include <chrono>
 #include <cstdint>
@@ -114,10 +115,11 @@ class ShareConsumer {
     throwIfError(backend_->acknowledge(topic, partition, offset, type));
   }
 
-  /// Sends the acknowledgements, and blocks for up to `timeout` or default.api.timeout.ms. Returns each partition's
+  /// Sends the acknowledgements, and blocks until `limit`, by default default.api.timeout.ms. Returns each partition's
   /// result instead of throwing it: InvalidRecordState if a lock has expired, NotLeaderOrFollower or NetworkException
-  /// if the locks were lost, or RequestTimedOut. Those records may be delivered again. May throw WakeupException.
-  AcknowledgementResults commitSync(std::optional<Timeout> timeout = {});
+  /// if the locks were lost, or RequestTimedOut. Those records may be delivered again. Throws WakeupException after
+  /// wakeup() or a stop request. The acknowledgements are still sent then, and close() waits for them.
+  AcknowledgementResults commitSync(const WaitLimit& limit = {});
 
   /// Sends the acknowledgements without waiting.
   void commitAsync() { throwIfError(backend_->commitAsync()); }
@@ -220,8 +222,8 @@ ConsumerRecords<K, V> ShareConsumer<K, V>::pollWith(Millis timeout, detail::Poll
 }
 
 template <class K, class V>
-AcknowledgementResults ShareConsumer<K, V>::commitSync(std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->commitSync(timeout));
+AcknowledgementResults ShareConsumer<K, V>::commitSync(const WaitLimit& limit) {
+  return valueOrThrow(backend_->commitSync(limit));
 }
 
 template <class K, class V>

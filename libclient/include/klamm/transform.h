@@ -38,6 +38,8 @@ struct TransformOptions {
   Callback<void(std::size_t)> onCommit = {};
   /// Runs after a failed transaction was aborted.
   Callback<void(const Error&)> onAbort = {};
+  /// How long the loop still waits for the brokers after a stop request or a wakeup. It then throws TimeoutException.
+  Millis drainTimeout = std::chrono::seconds(10);
 };
 
 /// Runs a consume-transform-produce loop. For each poll it begins a transaction, calls `transform` with each record,
@@ -59,7 +61,8 @@ struct TransformOptions {
 /// Blocks until `options.stop` is requested or Consumer::wakeup() is called. If `transform` throws, the loop aborts,
 /// rewinds and rethrows, and you may call it again. After any KafkaException other than
 /// RecordDeserializationException, close both clients. The next run resumes after the last committed transaction.
-/// A WakeupException from `transform` also aborts and rewinds, but the loop then returns.
+/// A WakeupException from `transform` also aborts and rewinds, but the loop then returns. Pass the stop token to its
+/// sends too, because they can wait for metadata or memory.
 template <class InKey, class InValue, class OutKey, class OutValue,
           std::invocable<const ConsumerRecord<InKey, InValue>&> Transform>
 void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey, OutValue>& producer,
@@ -70,8 +73,9 @@ void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey
 namespace detail {
 
 /// No transaction is open during poll(), where partitions change hands. The loop therefore needs no rebalance listener.
+/// It is the caller of the producer's waits, and is interrupted once a stop has lasted drainTimeout.
 /// Threading: one thread.
-class TransformLoop {
+class TransformLoop final : private Interruptible {
  public:
   template <class Consumer>
   TransformLoop(Consumer& consumer, const TransformOptions& options) : backend_(*consumer.backend_), options_(options) {
@@ -96,6 +100,7 @@ class TransformLoop {
       }
     } catch (const WakeupException&) {  // from the poll, or from a call that `transform` has made
       const CancellationGuard noCancel;
+      noteStop();
       commitResets(consumer, producer, {});
     }
   }
@@ -168,22 +173,24 @@ class TransformLoop {
   /// Runs `work` in a transaction that also commits `offsets()`. Returns false if it was aborted and can be retried.
   template <class Consumer, class Producer, class Offsets, class Work, class Rewind>
   bool transact(Consumer& consumer, Producer& producer, Offsets offsets, Work work, Rewind rewind) {
-    const auto abort = [&] { repeatOnTimeout([&] { producer.abortTransaction(); }); };
+    const auto abort = [&] { repeatOnTimeout([&] { return producer.backend_->abortTransaction(this); }); };
     const Clock::time_point begun = Clock::now();
     bool isOpen = false;
     try {
       producer.beginTransaction();
       isOpen = true;
       work();
-      repeatOnTimeout([&] { producer.sendOffsetsToTransaction(offsets(), consumer.groupMetadata()); });
+      repeatOnTimeout(
+          [&] { return producer.backend_->sendOffsetsToTransaction(offsets(), consumer.groupMetadata(), this); });
       isOpen = false;  // a commit that times out may still succeed, so it must not be aborted
-      repeatOnTimeout([&] { producer.commitTransaction(); });
+      repeatOnTimeout([&] { return producer.backend_->commitTransaction(this); });
       failures_ = 0;
       refusedSince_.reset();
       return true;
     } catch (const KafkaException& thrown) {
       rewind();
       const Error& error = thrown.error();
+      if (error.code() == ErrorCode::Wakeup) noteStop();
       if (error.abortable() || (isOpen && !error.fatal())) abort();
       if (!error.abortable() && error.code() != ErrorCode::RegistryUnavailable) throw;
       if (options_.onAbort) options_.onAbort(error);
@@ -211,13 +218,23 @@ class TransformLoop {
   template <class Call>
   void repeatOnTimeout(Call call) const {
     for (int attempt = 1;; ++attempt) {
-      try {
-        call();
-        return;
-      } catch (const TimeoutException&) {
-        if (attempt >= options_.maxAttempts || options_.stop.stop_requested()) throw;
-      }
+      const Status status = call();
+      if (status) return;
+      // A WakeupException would end the loop as if the transaction had ended too.
+      if (status.error().code() == ErrorCode::Wakeup)
+        throwError({ErrorCode::RequestTimedOut, "the last transaction did not end within drainTimeout after the stop"});
+      const bool mayRepeat = attempt < options_.maxAttempts && !options_.stop.stop_requested();
+      if (status.error().code() != ErrorCode::RequestTimedOut || !mayRepeat) throwError(status.error());
     }
+  }
+
+  void noteStop() const noexcept {
+    if (!stoppedAt_) stoppedAt_ = Clock::now();
+  }
+
+  [[nodiscard]] bool isInterrupted() const noexcept override {
+    if (options_.stop.stop_requested() || backend_.hasWakeup()) noteStop();
+    return stoppedAt_ && std::chrono::duration_cast<Millis>(Clock::now() - *stoppedAt_) >= options_.drainTimeout;
   }
 
   void backOff() const {
@@ -234,6 +251,7 @@ class TransformLoop {
   const TransformOptions& options_;
   int failures_ = 0;  ///< transactions that have failed in a row
   std::optional<Clock::time_point> refusedSince_;
+  mutable std::optional<Clock::time_point> stoppedAt_;  ///< when the loop first saw a stop request or a wakeup
 };
 
 }  // namespace detail

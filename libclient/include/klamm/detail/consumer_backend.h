@@ -15,6 +15,7 @@
 #include <klamm/record.h>
 #include <klamm/result.h>
 #include <klamm/timeout.h>
+#include <klamm/wait_limit.h>
 
 #include <chrono>
 #include <cstddef>
@@ -75,7 +76,7 @@ struct PollOptions {
   bool onlyTakes = false;
 };
 
-/// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
+/// See Consumer for the methods. A timeout of std::nullopt means default.api.timeout.ms.
 /// Threading: one thread at a time, except for wakeup(), metrics() and health(). A second thread gets
 /// ConcurrentModification.
 class KLAMM_EXPORT ConsumerBackend {
@@ -102,7 +103,7 @@ class KLAMM_EXPORT ConsumerBackend {
   virtual Status poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
 
   /// If `offsets` is absent, commits the positions of all assigned partitions.
-  virtual Status commitSync(std::optional<OffsetMap> offsets, ApiTimeout timeout) = 0;
+  virtual Status commitSync(std::optional<OffsetMap> offsets, const WaitLimit& limit) = 0;
   virtual Status commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) = 0;
 
   virtual Status seek(const TopicPartition& partition, OffsetAndMetadata to) = 0;
@@ -111,18 +112,18 @@ class KLAMM_EXPORT ConsumerBackend {
   /// An empty list means all assigned partitions.
   virtual Status seekToBeginning(const TopicPartitions& partitions) = 0;
   virtual Status seekToEnd(const TopicPartitions& partitions) = 0;
-  virtual Result<std::int64_t> position(const TopicPartition& partition, ApiTimeout timeout) = 0;
+  virtual Result<std::int64_t> position(const TopicPartition& partition, const WaitLimit& limit) = 0;
   /// Returns the offsets that a commit without arguments would store. Never blocks.
   virtual Result<OffsetMap> positions() = 0;
-  virtual Result<OffsetMap> committed(const TopicPartitions& partitions, ApiTimeout timeout) = 0;
+  virtual Result<OffsetMap> committed(const TopicPartitions& partitions, const WaitLimit& limit) = 0;
   virtual Result<std::map<TopicPartition, std::int64_t>> beginningOffsets(const TopicPartitions& partitions,
-                                                                          ApiTimeout timeout) = 0;
+                                                                          const WaitLimit& limit) = 0;
   virtual Result<std::map<TopicPartition, std::int64_t>> endOffsets(const TopicPartitions& partitions,
-                                                                    ApiTimeout timeout) = 0;
+                                                                    const WaitLimit& limit) = 0;
   virtual Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> offsetsForTimes(
-      const std::map<TopicPartition, std::int64_t>& times, ApiTimeout timeout) = 0;
-  virtual Result<std::vector<PartitionInfo>> partitionsFor(const std::string& topic, ApiTimeout timeout) = 0;
-  virtual Result<std::map<std::string, std::vector<PartitionInfo>>> listTopics(ApiTimeout timeout) = 0;
+      const std::map<TopicPartition, std::int64_t>& times, const WaitLimit& limit) = 0;
+  virtual Result<std::vector<PartitionInfo>> partitionsFor(const std::string& topic, const WaitLimit& limit) = 0;
+  virtual Result<std::map<std::string, std::vector<PartitionInfo>>> listTopics(const WaitLimit& limit) = 0;
 
   virtual Status pause(const TopicPartitions& partitions) = 0;
   virtual Status resume(const TopicPartitions& partitions) = 0;
@@ -137,6 +138,8 @@ class KLAMM_EXPORT ConsumerBackend {
   /// Returns true if the consumer reads only committed records, and leaves all commits to the application.
   [[nodiscard]] virtual bool suitsTransactions() const noexcept = 0;
   [[nodiscard]] virtual Millis maxPollInterval() const noexcept = 0;
+  /// Returns true if wakeup() was called, and has not interrupted a call yet.
+  [[nodiscard]] virtual bool hasWakeup() const noexcept = 0;
   /// While this is on, poll() returns no records as long as the member rejoins its group. It also returns none of a
   /// partition whose position a reset has moved, until releaseResets(). Such a reset ends a waiting poll().
   virtual Status holdForTransactions(bool holds) = 0;
@@ -156,7 +159,14 @@ class KLAMM_EXPORT ConsumerBackend {
   /// Returns a pointer that expires when the consumer is destroyed. Call readyDescriptor() first.
   [[nodiscard]] virtual std::weak_ptr<const void> lifetime() const noexcept = 0;
   virtual Result<RevocationToken> extendRevocation() = 0;
-  virtual Status commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback) = 0;
+  /// Returns true if a poll would find `count` records, or if waiting cannot add any to it. Otherwise the records that
+  /// are buffered now do not make the descriptor readable, until the next call. Never blocks.
+  virtual Result<bool> hasRecords(std::size_t count) = 0;
+  /// A `key` names the commit for abandonCommit().
+  virtual Status commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback,
+                                   const void* key = nullptr) = 0;
+  /// Treats that commit like an interrupted commitSync(): it still makes its first attempt, but no other.
+  virtual Status abandonCommit(const void* key) = 0;
   virtual Status committedAsync(const TopicPartitions& partitions, ApiTimeout timeout,
                                 LookupCallback<OffsetAndMetadata> callback) = 0;
   virtual Status beginningOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,

@@ -60,6 +60,7 @@ class SendCallback : public detail::InlineFunction<void(const RecordMetadata&, c
 namespace detail {
 
 class SendState;  // shared by a SendFuture and its record
+class Interruptible;
 
 /// A record with a serialized key and value. Threading: value type.
 struct BytesRecord {
@@ -73,9 +74,10 @@ struct BytesRecord {
   /// ProducerBackend::transactionNumber() at the start of the send, if the application's code has run since. The record
   /// is refused if that number has changed.
   std::optional<unsigned> transaction = {};
+  const Interruptible* caller = nullptr;  ///< may end the waits of a blocking send
 };
 
-/// See Producer for the methods. Threading: thread-safe.
+/// See Producer for the methods. A wait fails with Wakeup once its `caller` is interrupted. Threading: thread-safe.
 class KLAMM_EXPORT ProducerBackend {
  public:
   virtual ~ProducerBackend() = default;
@@ -84,15 +86,16 @@ class KLAMM_EXPORT ProducerBackend {
   [[nodiscard]] virtual Status send(const BytesRecord& record, SendCallback&& callback) = 0;
   /// Like send(), and tells the record's future which batch to wait for and where to log.
   [[nodiscard]] virtual Status sendForFuture(const BytesRecord& record, SendCallback&& callback) = 0;
-  [[nodiscard]] virtual Status flush(Millis timeout) = 0;
-  [[nodiscard]] virtual Status initTransactions() = 0;
+  [[nodiscard]] virtual Status flush(Millis timeout, const Interruptible* caller = nullptr) = 0;
+  [[nodiscard]] virtual Status initTransactions(const Interruptible* caller = nullptr) = 0;
   [[nodiscard]] virtual Status beginTransaction() = 0;
-  [[nodiscard]] virtual Status sendOffsetsToTransaction(const OffsetMap& offsets,
-                                                        const ConsumerGroupMetadata& group) = 0;
-  [[nodiscard]] virtual Status commitTransaction() = 0;
-  [[nodiscard]] virtual Status abortTransaction() = 0;
+  [[nodiscard]] virtual Status sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                        const Interruptible* caller = nullptr) = 0;
+  [[nodiscard]] virtual Status commitTransaction(const Interruptible* caller = nullptr) = 0;
+  [[nodiscard]] virtual Status abortTransaction(const Interruptible* caller = nullptr) = 0;
   [[nodiscard]] virtual Status close(Millis timeout) = 0;
-  [[nodiscard]] virtual Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic) = 0;
+  [[nodiscard]] virtual Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic,
+                                                                         const Interruptible* caller = nullptr) = 0;
   [[nodiscard]] virtual Metrics metrics() const = 0;
   [[nodiscard]] virtual Health health() const = 0;
 

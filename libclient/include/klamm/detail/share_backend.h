@@ -61,7 +61,7 @@ class KLAMM_EXPORT ShareConsumerBackend {
   virtual Status poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
   virtual Status acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                              AcknowledgeType type) = 0;
-  virtual Result<AcknowledgementResults> commitSync(ApiTimeout timeout) = 0;
+  virtual Result<AcknowledgementResults> commitSync(const WaitLimit& limit) = 0;
   virtual Status commitAsync() = 0;
   virtual Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) = 0;
   virtual Result<std::optional<Millis>> acquisitionLockTimeoutMs() = 0;

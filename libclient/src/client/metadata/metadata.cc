@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/format.h"
+#include "base/interruptible_wait.h"
 #include "base/mutex.h"
 #include "client/errors/cause.h"
 
@@ -71,7 +72,8 @@ std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& par
   return known->leader < 0 ? partition.toString() + " has no leader" : std::string();
 }
 
-Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline) {
+Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline,
+                             const detail::Interruptible* caller) {
   const auto withoutWaiting = [&]() -> Result<Snapshot> {
     if (Snapshot latest = metadata.snapshot(); latest->version > after) return latest;
     return fail(ErrorCode::RequestTimedOut, "no metadata received in time");
@@ -97,9 +99,11 @@ Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint 
   const TimePoint limit = std::min(deadline, TimePoint::max() - kGracePeriod) + kGracePeriod;
   {
     const MutexLock lock(wait->mutex);
-    const bool hasResult = wait->arrived.waitUntil(wait->mutex, limit, [&] { return wait->result.has_value(); });
+    const bool hasResult =
+        waitUnlessInterrupted(wait->arrived, wait->mutex, limit, caller, [&] { return wait->result.has_value(); });
     if (hasResult) return *std::move(wait->result);
   }
+  if (isInterrupted(caller)) return fail(detail::stoppedError());
   return withoutWaiting();
 }
 

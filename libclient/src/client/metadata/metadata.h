@@ -19,6 +19,10 @@
 #include "base/uuid.h"
 #include "client/network/network_client.h"
 
+namespace klamm::detail {
+class Interruptible;
+}  // namespace klamm::detail
+
 namespace klamm::client {
 
 struct PartitionMetadata {
@@ -128,6 +132,7 @@ class Metadata {
 [[nodiscard]] std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& partition);
 
 /// Blocks until the snapshot is newer than `after`. Times out even if the I/O thread is blocked. Do not call it there.
-[[nodiscard]] Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline);
+[[nodiscard]] Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline,
+                                           const detail::Interruptible* caller = nullptr);
 
 }  // namespace klamm::client

@@ -104,7 +104,7 @@ void CommitSender::startAutomatic(OffsetMap offsets, TimePoint now) {
                       }});
 }
 
-Status CommitSender::awaitAll(TimePoint deadline) {
+Status CommitSender::awaitAll(TimePoint deadline, const std::stop_token& stop) {
   for (;;) {
     std::uint64_t seen = 0;
     {
@@ -114,7 +114,7 @@ Status CommitSender::awaitAll(TimePoint deadline) {
     }
     if (link_.now() >= deadline)
       return fail(link_.withCause({ErrorCode::RequestTimedOut, "earlier commits did not finish in time"}));
-    KLAMM_TRY(link_.waitForChange(seen, deadline));
+    KLAMM_TRY(link_.waitForChange(seen, deadline, stop));
   }
 }
 

@@ -26,8 +26,8 @@ class CommitSender {
   void startAutomatic(OffsetMap offsets, TimePoint now);
   /// Returns true until the last such commit has ended. Its end notifies the application's thread. Needs no lock.
   [[nodiscard]] bool isAutomaticUnderWay() const noexcept { return !automatic_.expired(); }
-  /// Waits until no commit is under way. wakeup() interrupts it.
-  [[nodiscard]] Status awaitAll(TimePoint deadline);
+  /// Waits until no commit is under way. wakeup() and `stop` interrupt it.
+  [[nodiscard]] Status awaitAll(TimePoint deadline, const std::stop_token& stop);
   /// Runs the callbacks of the commits that have finished. As in Java, a callback that commits or polls runs
   /// further ones, but only to a limited depth, because thousands would overflow the stack.
   void runCallbacks() {

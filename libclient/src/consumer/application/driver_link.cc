@@ -7,11 +7,13 @@
 // Invariants:
 // - No change is missed: the count is compared and `waiting` is set under one lock, and the I/O thread signals whenever
 //   it finds `waiting` set.
-// - A wakeup() interrupts at most one call. Once the consumer is closing, it interrupts none.
+// - A wakeup() interrupts at most one call. Once the consumer is closing, neither it nor a stop interrupts any.
 // - A run of the driver is not lost if posting it runs out of memory. isRunDue_ makes a later call post it, because the
 //   permission that needs the run is already given, and nothing else would start its requests.
 
 #include "consumer/application/driver_link.h"
+
+#include <klamm/detail/stop_request.h>
 
 #include <new>
 #include <string>
@@ -37,9 +39,11 @@ Error DriverLink::withCause(Error error) {
   return client::timeoutAfter(failure, client::causeOf(error));
 }
 
-Status DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
+Status DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline, const std::stop_token& stop) {
+  const std::stop_callback onStop(stop, [this] { shared_.wake.signal(); });
   for (;;) {
     KLAMM_TRY(takeWakeup());
+    if (stop.stop_requested() && !ignoresWakeups_) return fail(detail::stoppedError());
     {
       const MutexLock lock(shared_.mutex);
       // The I/O thread has stopped, so the awaited change would never come.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <utility>
 
 #include "base/clock.h"
@@ -53,18 +54,18 @@ class DriverLink {
   void call(Task task);
   /// Runs `task(driver, done)` on the I/O thread, and waits until it calls `done` with a Result<T>.
   template <class T, class Task>
-  [[nodiscard]] Result<T> call(TimePoint deadline, Task task);
+  [[nodiscard]] Result<T> call(TimePoint deadline, const std::stop_token& stop, Task task);
   /// Returns a function that stores the result and wakes the application's thread.
   template <class T>
   [[nodiscard]] std::function<void(Result<T>)> completionOf(std::shared_ptr<AwaitedResult<T>> awaited);
   template <class T>
-  [[nodiscard]] Result<T> await(AwaitedResult<T>& awaited, TimePoint deadline);
-  /// Waits for a change after `seen`, or until the deadline. Returns Wakeup if interrupted.
-  [[nodiscard]] Status waitForChange(std::uint64_t& seen, TimePoint deadline);
+  [[nodiscard]] Result<T> await(AwaitedResult<T>& awaited, TimePoint deadline, const std::stop_token& stop = {});
+  /// Waits for a change after `seen`, or until the deadline. Returns Wakeup after wakeup() or a stop request.
+  [[nodiscard]] Status waitForChange(std::uint64_t& seen, TimePoint deadline, const std::stop_token& stop = {});
   [[nodiscard]] Status takeWakeup();
   /// Returns true if takeWakeup() would return an error.
   [[nodiscard]] bool hasWakeup() const noexcept { return !ignoresWakeups_ && shared_.wakeupRequested.load(); }
-  /// From now on, wakeup() interrupts nothing.
+  /// From now on, neither wakeup() nor a stop request interrupts anything.
   void ignoreWakeups() noexcept { ignoresWakeups_ = true; }
   /// Adds the last connection failure to a timeout; returns other errors unchanged.
   [[nodiscard]] Error withCause(Error error);
@@ -97,11 +98,11 @@ void DriverLink::call(Task task) {
 }
 
 template <class T, class Task>
-Result<T> DriverLink::call(TimePoint deadline, Task task) {
+Result<T> DriverLink::call(TimePoint deadline, const std::stop_token& stop, Task task) {
   const auto awaited = std::make_shared<AwaitedResult<T>>();
   auto done = completionOf(awaited);
   call([task = std::move(task), done = std::move(done)](ConsumerDriver& driver) mutable { task(driver, done); });
-  return await(*awaited, deadline);
+  return await(*awaited, deadline, stop);
 }
 
 template <class T>
@@ -114,7 +115,7 @@ std::function<void(Result<T>)> DriverLink::completionOf(std::shared_ptr<AwaitedR
 }
 
 template <class T>
-Result<T> DriverLink::await(AwaitedResult<T>& awaited, TimePoint deadline) {
+Result<T> DriverLink::await(AwaitedResult<T>& awaited, TimePoint deadline, const std::stop_token& stop) {
   // A pending wakeup interrupts this call even if its result arrives at once.
   KLAMM_TRY(takeWakeup());
   for (;;) {
@@ -125,7 +126,7 @@ Result<T> DriverLink::await(AwaitedResult<T>& awaited, TimePoint deadline) {
       seen = shared_.changes;
     }
     if (now() >= deadline) return klamm::fail(withCause({ErrorCode::RequestTimedOut, "the timeout has expired"}));
-    KLAMM_TRY(waitForChange(seen, deadline));
+    KLAMM_TRY(waitForChange(seen, deadline, stop));
   }
   if (!*awaited.result) return klamm::fail(withCause(awaited.result->error()));
   return std::move(*awaited.result);

@@ -31,9 +31,11 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/format.h"
 #include "base/time_limit.h"
 #include "client/config/config_table.h"
 #include "client/errors/cause.h"
+#include "consumer/application/buffered_records.h"
 #include "consumer/application/metrics.h"
 #include "consumer/application/queries.h"
 #include "consumer/common/first_exception.h"
@@ -106,7 +108,7 @@ class NetworkConsumer::Guard {
 
     // Any call may have made work for poll(), or left some. An event loop learns of it only from the descriptor.
     // `ready_` is null until a loop has asked for that descriptor. Only a binding's takeRecords() clears `rearms_`.
-    if (rearms_ && backend_.ready_) backend_.rearm();
+    if (rearms_ && backend_.ready_) backend_.rearm(withheldAt_);
     backend_.callingThread_.store({}, std::memory_order_release);
   }
   Guard(const Guard&) = delete;
@@ -117,6 +119,8 @@ class NetworkConsumer::Guard {
   [[nodiscard]] const Status& status() const noexcept { return status_; }
   /// Leaves the descriptor for event loops as it is when the call ends.
   void skipRearm() noexcept { rearms_ = false; }
+  /// Keeps the buffered records from making that descriptor readable, unless the state has changed since `changes`.
+  void withholdRecords(std::uint64_t changes) noexcept { withheldAt_ = changes; }
   [[nodiscard]] static Error forkedChildError() {
     return {ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there"};
   }
@@ -126,6 +130,7 @@ class NetworkConsumer::Guard {
   NetworkConsumer& backend_;
   bool entered_ = false;
   bool rearms_ = true;
+  std::optional<std::uint64_t> withheldAt_;
   Status status_;
 };
 
@@ -169,12 +174,12 @@ void NetworkConsumer::setObserver(std::shared_ptr<detail::ConsumerObserver> obse
 
 TimePoint NetworkConsumer::deadlineOf(ApiTimeout timeout) const {
   const TimePoint now = clock_.now();
-  if (timeout) return after(now, *timeout);
+  const TimePoint deadline = timeout ? after(now, *timeout) : now + settings_.apiTimeout;
 
   // During a close, a listener's commit must leave time for LeaveGroup too. But it always gets a chance, because in
   // Java it also succeeds inside close(0).
   constexpr Millis kLeastWhileClosing{1000};
-  return std::min(now + settings_.apiTimeout, std::max(closing_.commitsEndAt(), now + kLeastWhileClosing));
+  return std::min(deadline, std::max(closing_.commitsEndAt(), now + kLeastWhileClosing));
 }
 
 void NetworkConsumer::wakeup() noexcept {
@@ -709,6 +714,21 @@ Result<int> NetworkConsumer::readyDescriptor() {
   return ready_->descriptor();
 }
 
+/// Takes nothing, so no position moves while a binding waits. A commit or a rebalance needs no special case then.
+Result<bool> NetworkConsumer::hasRecords(std::size_t count) {
+  Guard guard(*this);
+  KLAMM_TRY(guard.status());
+  if (count > settings_.maxPollRecords) {
+    return fail(ErrorCode::IllegalArgument, formatted("cannot wait for {} records, because max.poll.records is {}",
+                                                      count, settings_.maxPollRecords));
+  }
+
+  const MutexLock lock(shared_->mutex);
+  if (isWorthTaking(*shared_, settings_.fetch, count)) return true;
+  guard.withholdRecords(shared_->changes);
+  return false;
+}
+
 TimePoint NetworkConsumer::noteLoopPoll(Millis readyWithin) noexcept {
   // With a time that lags behind the descriptor's timer, the poll would find no work due, and the loop would spin.
   const TimePoint now = clock_.now();
@@ -720,7 +740,7 @@ TimePoint NetworkConsumer::noteLoopPoll(Millis readyWithin) noexcept {
 }
 
 /// Holds the lock throughout, so that a change is either seen here or signals afterwards.
-void NetworkConsumer::rearm() noexcept {
+void NetworkConsumer::rearm(std::optional<std::uint64_t> withheldAt) noexcept {
   const MutexLock lock(shared_->mutex);
   const PollWork work = nextWork(clock_.now());
   // Records that a poll has left in the buffer cause no further change, so the descriptor must be readable now.
@@ -728,8 +748,9 @@ void NetworkConsumer::rearm() noexcept {
   // Nor does a loop that ends early cause a change, so one more poll follows each result. asyncPoll() needs none,
   // because it polls before it waits.
   const bool mayRewind = unfinished_.followsLoop() && !unfinished_.runs().empty() && !unfinished_.isAsync();
-  const bool hasRecords = work.readsRecords && (mayRewind || FetchCollector::hasWork(*shared_));
-  const TimePoint due = hasRecords ? kNow : std::min(work.due, readyBy_);
+  const bool takesRecords =
+      withheldAt != shared_->changes && work.readsRecords && (mayRewind || FetchCollector::hasWork(*shared_));
+  const TimePoint due = takesRecords ? kNow : std::min(work.due, readyBy_);
 
   // Ask the driver to signal the next change, unless the descriptor is readable anyway. Without a subscription or a
   // close in progress, a poll could only fail.
@@ -744,12 +765,12 @@ void NetworkConsumer::rearm() noexcept {
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-Status NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
+Status NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline, const std::stop_token& stop) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
       commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
-  Status result = link_.await(*awaited, link_.withGrace(deadline));
-  *abandoned = true;  // after a wakeup or timeout, the driver must not go on retrying
+  Status result = link_.await(*awaited, link_.withGrace(deadline), stop);
+  *abandoned = true;  // after an interruption or timeout, the driver must not go on retrying
   return result;
 }
 
@@ -782,15 +803,16 @@ Status NetworkConsumer::runCommitCallbacks() {
   return {};
 }
 
-Status NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, ApiTimeout timeout) {
+Status NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, const WaitLimit& limit) {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
-  const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint deadline = deadlineOf(limit.timeout);
   KLAMM_TRY(prepareCommit(offsets));
   KLAMM_TRY(runCommitCallbacks());
   // As in Java, the callbacks of all earlier commitAsync() calls have run when this returns, even if there is nothing
   // to commit.
-  Status status = offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline);
+  Status status =
+      offsets->empty() ? commits_.awaitAll(deadline, limit.stop) : commitNow(std::move(*offsets), deadline, limit.stop);
   // A callback's exception would swallow a wakeup.
   if (errorCodeOf(status) != ErrorCode::Wakeup) commits_.runCallbacks();
   return status;
@@ -830,10 +852,16 @@ Status NetworkConsumer::startAsyncCommit(std::optional<OffsetMap> offsets, std::
   return {};
 }
 
-Status NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback) {
+Status NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback,
+                                          const void* key) {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
   KLAMM_TRY(prepareCommit(offsets));
+  const auto abandoned = std::make_shared<std::atomic<bool>>(false);
+  if (key != nullptr) {
+    std::erase_if(keyedCommits_, [](const auto& commit) { return commit.second.expired(); });
+    keyedCommits_[key] = abandoned;
+  }
   return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
     if (offsets->empty()) {
       done({});
@@ -842,8 +870,17 @@ Status NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, ApiT
     commits_.start({.offsets = std::move(*offsets),
                     .untilDeadline = true,
                     .deadline = deadlineOf(timeout),
+                    .abandoned = abandoned,
                     .done = [this, done](const Error& error) { done(link_.withCause(error)); }});
   });
+}
+
+Status NetworkConsumer::abandonCommit(const void* key) {
+  const Guard guard(*this);
+  KLAMM_TRY(guard.status());
+  const auto commit = keyedCommits_.extract(key);
+  if (const auto abandoned = commit ? commit.mapped().lock() : nullptr) *abandoned = true;
+  return {};
 }
 
 // ---- positions ------------------------------------------------------------------------------------------------------
@@ -917,10 +954,10 @@ std::int64_t NetworkConsumer::nextOffset(const PartitionState& state) const noex
   return first ? std::min(first->offset, state.position.offset) : state.position.offset;
 }
 
-Result<std::int64_t> NetworkConsumer::position(const TopicPartition& partition, ApiTimeout timeout) {
+Result<std::int64_t> NetworkConsumer::position(const TopicPartition& partition, const WaitLimit& limit) {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
-  const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint deadline = deadlineOf(limit.timeout);
 
   for (;;) {
     std::uint64_t seen = 0;
@@ -944,7 +981,7 @@ Result<std::int64_t> NetworkConsumer::position(const TopicPartition& partition, 
       return fail(link_.withCause({ErrorCode::RequestTimedOut, "no position for " + partition.toString() + " yet" +
                                                                    (cause.empty() ? "" : ": " + cause)}));
     }
-    KLAMM_TRY(link_.waitForChange(seen, deadline));
+    KLAMM_TRY(link_.waitForChange(seen, deadline, limit.stop));
   }
 }
 
@@ -1022,17 +1059,18 @@ Result<std::optional<std::int64_t>> NetworkConsumer::currentLag(const TopicParti
 
 // ---- topics ---------------------------------------------------------------------------------------------------------
 
-Result<std::vector<PartitionInfo>> NetworkConsumer::partitionsFor(const std::string& topic, ApiTimeout timeout) {
-  KLAMM_TRY_ASSIGN(PartitionsByTopic found, describeTopics(topic, timeout));
+Result<std::vector<PartitionInfo>> NetworkConsumer::partitionsFor(const std::string& topic, const WaitLimit& limit) {
+  KLAMM_TRY_ASSIGN(PartitionsByTopic found, describeTopics(topic, limit));
   return std::move(found[topic]);
 }
 
-Result<PartitionsByTopic> NetworkConsumer::listTopics(ApiTimeout timeout) { return describeTopics({}, timeout); }
+Result<PartitionsByTopic> NetworkConsumer::listTopics(const WaitLimit& limit) { return describeTopics({}, limit); }
 
-Result<PartitionsByTopic> NetworkConsumer::describeTopics(const std::optional<std::string>& only, ApiTimeout timeout) {
+Result<PartitionsByTopic> NetworkConsumer::describeTopics(const std::optional<std::string>& only,
+                                                          const WaitLimit& limit) {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
-  const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint deadline = deadlineOf(limit.timeout);
   const TimePoint end = link_.withGrace(deadline);
 
   // With a timeout of 0, there is no time to ask the driver. As in Java, a topic that is in the cached metadata is
@@ -1044,7 +1082,7 @@ Result<PartitionsByTopic> NetworkConsumer::describeTopics(const std::optional<st
 
   const ExponentialBackoff backoff{settings_.group.retryBackoff, settings_.group.retryBackoffMax};
   for (std::int64_t attempts = 1;; ++attempts) {
-    auto found = link_.call<PartitionsByTopic>(end, [only, deadline](ConsumerDriver& driver, auto done) {
+    auto found = link_.call<PartitionsByTopic>(end, limit.stop, [only, deadline](ConsumerDriver& driver, auto done) {
       driver.describeTopics(only, deadline, std::move(done));
     });
     if (found || !found.error().retriable()) return found;
@@ -1052,7 +1090,7 @@ Result<PartitionsByTopic> NetworkConsumer::describeTopics(const std::optional<st
     // Back off in a way that wakeup() can interrupt. Any change ends a wait early, hence the loop.
     const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + backoff.after(attempts));
     for (std::uint64_t seen = 0; clock_.now() < again;) {
-      KLAMM_TRY(link_.waitForChange(seen, again));
+      KLAMM_TRY(link_.waitForChange(seen, again, limit.stop));
     }
     if (clock_.now() >= deadline) return fail(client::timeoutAfter(found.error(), "no metadata arrived in time"));
   }
@@ -1061,15 +1099,15 @@ Result<PartitionsByTopic> NetworkConsumer::describeTopics(const std::optional<st
 // ---- lookups, blocking or with a callback ---------------------------------------------------------------------------
 
 template <class Offset, class Query>
-Result<std::map<TopicPartition, Offset>> NetworkConsumer::lookUp(Query query, ApiTimeout timeout) {
+Result<std::map<TopicPartition, Offset>> NetworkConsumer::lookUp(Query query, const WaitLimit& limit) {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
   KLAMM_TRY(query.validity);
-  const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint deadline = deadlineOf(limit.timeout);
   Result<typename Query::Found> found;
   // An empty lookup succeeds at once, without the driver.
   if (!query.targets.empty()) {
-    found = link_.call<typename Query::Found>(link_.withGrace(deadline),
+    found = link_.call<typename Query::Found>(link_.withGrace(deadline), limit.stop,
                                               [query = std::move(query), deadline](ConsumerDriver& driver, auto done) {
                                                 query.start(driver, deadline, std::move(done));
                                               });
@@ -1108,8 +1146,8 @@ Status NetworkConsumer::lookUp(Query query, ApiTimeout timeout, LookupCallback<O
   });
 }
 
-Result<OffsetMap> NetworkConsumer::committed(const TopicPartitions& partitions, ApiTimeout timeout) {
-  return lookUp<OffsetAndMetadata>(CommittedQuery{partitions, checkHasGroup()}, timeout);
+Result<OffsetMap> NetworkConsumer::committed(const TopicPartitions& partitions, const WaitLimit& limit) {
+  return lookUp<OffsetAndMetadata>(CommittedQuery{partitions, checkHasGroup()}, limit);
 }
 
 Status NetworkConsumer::committedAsync(const TopicPartitions& partitions, ApiTimeout timeout,
@@ -1118,8 +1156,8 @@ Status NetworkConsumer::committedAsync(const TopicPartitions& partitions, ApiTim
 }
 
 Result<std::map<TopicPartition, std::int64_t>> NetworkConsumer::beginningOffsets(const TopicPartitions& partitions,
-                                                                                 ApiTimeout timeout) {
-  return lookUp<std::int64_t>(boundaryQuery(partitions, protocol::kEarliestTimestamp), timeout);
+                                                                                 const WaitLimit& limit) {
+  return lookUp<std::int64_t>(boundaryQuery(partitions, protocol::kEarliestTimestamp), limit);
 }
 
 Status NetworkConsumer::beginningOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
@@ -1128,8 +1166,8 @@ Status NetworkConsumer::beginningOffsetsAsync(const TopicPartitions& partitions,
 }
 
 Result<std::map<TopicPartition, std::int64_t>> NetworkConsumer::endOffsets(const TopicPartitions& partitions,
-                                                                           ApiTimeout timeout) {
-  return lookUp<std::int64_t>(boundaryQuery(partitions, protocol::kLatestTimestamp), timeout);
+                                                                           const WaitLimit& limit) {
+  return lookUp<std::int64_t>(boundaryQuery(partitions, protocol::kLatestTimestamp), limit);
 }
 
 Status NetworkConsumer::endOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
@@ -1138,8 +1176,8 @@ Status NetworkConsumer::endOffsetsAsync(const TopicPartitions& partitions, ApiTi
 }
 
 Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> NetworkConsumer::offsetsForTimes(
-    const OffsetTargets& times, ApiTimeout timeout) {
-  return lookUp<std::optional<OffsetAndTimestamp>>(timeQuery(times), timeout);
+    const OffsetTargets& times, const WaitLimit& limit) {
+  return lookUp<std::optional<OffsetAndTimestamp>>(timeQuery(times), limit);
 }
 
 Status NetworkConsumer::offsetsForTimesAsync(const OffsetTargets& times, ApiTimeout timeout,

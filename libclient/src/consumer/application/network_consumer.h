@@ -53,22 +53,22 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Result<std::vector<std::string>> subscription() override;
   Status poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options = {}) override;
   Status poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options = {}) override;
-  Status commitSync(std::optional<OffsetMap> offsets, ApiTimeout timeout) override;
+  Status commitSync(std::optional<OffsetMap> offsets, const WaitLimit& limit) override;
   Status commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) override;
   Status putBack(const TopicPartition& partition, OffsetAndMetadata first) override;
   Status seek(const TopicPartition& partition, OffsetAndMetadata to) override;
   Status seekToBeginning(const TopicPartitions& partitions) override;
   Status seekToEnd(const TopicPartitions& partitions) override;
-  Result<std::int64_t> position(const TopicPartition& partition, ApiTimeout timeout) override;
-  Result<OffsetMap> committed(const TopicPartitions& partitions, ApiTimeout timeout) override;
+  Result<std::int64_t> position(const TopicPartition& partition, const WaitLimit& limit) override;
+  Result<OffsetMap> committed(const TopicPartitions& partitions, const WaitLimit& limit) override;
   Result<std::map<TopicPartition, std::int64_t>> beginningOffsets(const TopicPartitions& partitions,
-                                                                  ApiTimeout timeout) override;
+                                                                  const WaitLimit& limit) override;
   Result<std::map<TopicPartition, std::int64_t>> endOffsets(const TopicPartitions& partitions,
-                                                            ApiTimeout timeout) override;
+                                                            const WaitLimit& limit) override;
   Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> offsetsForTimes(
-      const std::map<TopicPartition, std::int64_t>& times, ApiTimeout timeout) override;
-  Result<std::vector<PartitionInfo>> partitionsFor(const std::string& topic, ApiTimeout timeout) override;
-  Result<std::map<std::string, std::vector<PartitionInfo>>> listTopics(ApiTimeout timeout) override;
+      const std::map<TopicPartition, std::int64_t>& times, const WaitLimit& limit) override;
+  Result<std::vector<PartitionInfo>> partitionsFor(const std::string& topic, const WaitLimit& limit) override;
+  Result<std::map<std::string, std::vector<PartitionInfo>>> listTopics(const WaitLimit& limit) override;
   Status pause(const TopicPartitions& partitions) override;
   Status resume(const TopicPartitions& partitions) override;
   Result<TopicPartitions> paused() override;
@@ -82,6 +82,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
     return !settings_.autoCommit && settings_.fetch.readCommitted;
   }
   [[nodiscard]] Millis maxPollInterval() const noexcept override;
+  [[nodiscard]] bool hasWakeup() const noexcept override { return link_.hasWakeup(); }
   Status holdForTransactions(bool holds) override;
   Result<OffsetMap> heldResets() override;
   Status releaseResets(const OffsetMap& committed) override;
@@ -92,7 +93,10 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Points to the ReadySignal, which the simulation waits on.
   [[nodiscard]] std::weak_ptr<const void> lifetime() const noexcept override { return ready_; }
   Result<RevocationToken> extendRevocation() override;
-  Status commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback) override;
+  Result<bool> hasRecords(std::size_t count) override;
+  Status commitWithRetries(std::optional<OffsetMap> offsets, ApiTimeout timeout, DoneCallback callback,
+                           const void* key = nullptr) override;
+  Status abandonCommit(const void* key) override;
   Status committedAsync(const TopicPartitions& partitions, ApiTimeout timeout,
                         LookupCallback<OffsetAndMetadata> callback) override;
   Status beginningOffsetsAsync(const TopicPartitions& partitions, ApiTimeout timeout,
@@ -169,11 +173,12 @@ class NetworkConsumer final : public detail::ConsumerBackend {
 
   /// Begins a poll of a consumer that has a descriptor for event loops. Returns the precise time.
   [[nodiscard]] TimePoint noteLoopPoll(Millis readyWithin) noexcept;
-  /// Sets the descriptor for event loops to the time of the next work.
-  void rearm() noexcept;
+  /// Sets the descriptor for event loops to the time of the next work. See Guard::withholdRecords() for `withheldAt`.
+  void rearm(std::optional<std::uint64_t> withheldAt) noexcept;
 
   /// Describes one topic or all of them, and retries until the timeout.
-  [[nodiscard]] Result<PartitionsByTopic> describeTopics(const std::optional<std::string>& only, ApiTimeout timeout);
+  [[nodiscard]] Result<PartitionsByTopic> describeTopics(const std::optional<std::string>& only,
+                                                         const WaitLimit& limit);
   /// Returns true if a listener, callback or deserializer has made the current call.
   [[nodiscard]] bool isNestedCall() const noexcept { return depth_ > 1; }
   [[nodiscard]] TimePoint deadlineOf(ApiTimeout timeout) const;
@@ -181,7 +186,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Status checkSubscribable() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Status prepareCommit(std::optional<OffsetMap>& offsets);
-  [[nodiscard]] Status commitNow(OffsetMap offsets, TimePoint deadline);
+  [[nodiscard]] Status commitNow(OffsetMap offsets, TimePoint deadline, const std::stop_token& stop);
   /// See ParallelAccess::commitAsync(). `stored` may be null.
   [[nodiscard]] Status startAsyncCommit(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored,
                                         CommitCallback callback);
@@ -190,7 +195,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Status setPaused(const TopicPartitions& partitions, bool paused);
   /// These run an offset lookup. The first blocks.
   template <class Offset, class Query>
-  [[nodiscard]] Result<std::map<TopicPartition, Offset>> lookUp(Query query, ApiTimeout timeout);
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> lookUp(Query query, const WaitLimit& limit);
   template <class Query, class Offset>
   [[nodiscard]] Status lookUp(Query query, ApiTimeout timeout, LookupCallback<Offset>& to);
 
@@ -217,6 +222,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   bool hasOnlyTaken_ = false;   ///< in the last poll(), so only the binding knows if those records are finished
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<AwaitedResult<void>> pollIntervalCheck_;  ///< see checkPollInterval()
+  /// The flags that abandon the commits with a key. Each expires with its commit.
+  std::map<const void*, std::weak_ptr<std::atomic<bool>>> keyedCommits_;
 };
 
 /// Fails if the configuration is invalid.

@@ -15,6 +15,7 @@
 #include "consumer/share/network_share_consumer.h"
 
 #include <klamm/detail/cancellation.h>
+#include <klamm/detail/stop_request.h>
 #include <klamm/serializer.h>
 
 #include <algorithm>
@@ -513,10 +514,10 @@ Result<AcknowledgementResults> NetworkShareConsumer::commitWithoutWaiting() {
   return results;
 }
 
-Result<AcknowledgementResults> NetworkShareConsumer::commitSync(ApiTimeout timeout) {
+Result<AcknowledgementResults> NetworkShareConsumer::commitSync(const WaitLimit& limit) {
   const Guard guard(*this);
   if (!guard.isOpen()) return fail(guard.error());
-  if (timeout == Millis(0)) return commitWithoutWaiting();
+  if (limit.timeout == Millis(0)) return commitWithoutWaiting();
 
   // The I/O thread may set the outcome after a wakeup has ended this call, so it cannot be on the stack.
   struct Outcome {
@@ -533,13 +534,15 @@ Result<AcknowledgementResults> NetworkShareConsumer::commitSync(ApiTimeout timeo
     outcome->isSet = true;
     shared_.wake.signal();
   };
-  KLAMM_TRY(startCommit(timeout, setOutcome));
+  KLAMM_TRY(startCommit(limit.timeout, setOutcome));
+  const std::stop_callback onStop(limit.stop, [this] { shared_.wake.signal(); });
 
   // As in Java, a wakeup interrupts every commit that sends something. The driver enforces the timeout.
   const auto hasSentNothing = [&] { return outcome->isSet && outcome->results && outcome->results->empty(); };
   while (!hasSentNothing()) {
     if (shared_.wakeupRequested.exchange(false)) return fail(ErrorCode::Wakeup);
     if (outcome->isSet) break;
+    if (limit.stop.stop_requested()) return fail(detail::stoppedError());
     {
       const MutexLock lock(shared_.mutex);
       if (shared_.failed) return fail(shared_.failure);

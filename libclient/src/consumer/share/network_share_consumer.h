@@ -37,7 +37,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   Status poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) override;
   Status acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                      AcknowledgeType type) override;
-  Result<AcknowledgementResults> commitSync(ApiTimeout timeout) override;
+  Result<AcknowledgementResults> commitSync(const WaitLimit& limit) override;
   Status commitAsync() override;
   Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) override;
   Result<std::optional<Millis>> acquisitionLockTimeoutMs() override;

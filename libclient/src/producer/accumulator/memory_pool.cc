@@ -102,11 +102,12 @@ bool MemoryPool::Reservation::isOffered() const {
   return std::ranges::find(pool_.offers_, &waiter_) != pool_.offers_.end();
 }
 
-Result<record::BatchMemory> MemoryPool::take(std::size_t bytes, TimePoint deadline) {
+Result<record::BatchMemory> MemoryPool::take(std::size_t bytes, TimePoint deadline,
+                                             const detail::Interruptible* caller) {
   Chunk chunk;
   {
     const MutexLock lock(mutex_);
-    KLAMM_TRY(reserve(bytes, deadline));
+    KLAMM_TRY(reserve(bytes, deadline, caller));
     chunk = reuse(bytes);
   }
   return lend(std::move(chunk));
@@ -122,7 +123,7 @@ record::BatchMemory MemoryPool::overdraw(std::size_t bytes) {
   return lend(std::move(chunk));
 }
 
-Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
+Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline, const detail::Interruptible* caller) {
   // This request could never be granted, and would block the whole line until its deadline.
   if (bytes > capacity_) {
     return fail(ErrorCode::MessageTooLarge,
@@ -147,7 +148,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   self.since = systemClock().now();
   waiters_.push_back(&self);
   const auto ended = [&]() KLAMM_REQUIRES(mutex_) { return self.granted || !mayWait_; };
-  for (TimePoint now = self.since; !ended() && now < deadline; now = systemClock().now()) {
+  for (TimePoint now = self.since; !ended() && now < deadline && !isInterrupted(caller); now = systemClock().now()) {
     if (!wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
   }
   if (!ended()) grantInOrder();  // earlier waiters may be queued only because nothing has woken them yet
@@ -155,7 +156,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
 
   withdraw(self);
   if (!mayWait_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
-  return fail(noMemoryFor(bytes));
+  return fail(isInterrupted(caller) ? detail::stoppedError() : noMemoryFor(bytes));
 }
 
 bool MemoryPool::takeOffer(std::int64_t bytes) {

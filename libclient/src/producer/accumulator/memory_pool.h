@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/interruptible_wait.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "record/batch_builder.h"
@@ -64,8 +65,10 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   static constexpr TimePoint kNoWait = TimePoint::min();
   /// Returns at least `bytes` of memory, which counts as used until its last owner releases it. Reuses the most
   /// recently freed chunk first. Waits until `deadline` if necessary; kNoWait or a past deadline does not wait. Fails
-  /// with BufferExhausted on timeout, MessageTooLarge if `bytes` exceeds the capacity, and Closed after close().
-  [[nodiscard]] Result<record::BatchMemory> take(std::size_t bytes, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  /// with BufferExhausted on timeout, MessageTooLarge if `bytes` exceeds the capacity, Closed after close(),
+  /// and Wakeup if the caller is interrupted.
+  [[nodiscard]] Result<record::BatchMemory> take(std::size_t bytes, TimePoint deadline,
+                                                 const detail::Interruptible* caller = nullptr) KLAMM_EXCLUDES(mutex_);
   /// Like take(), but exceeds the capacity instead of waiting. Use it only to replace memory that is about to be
   /// freed: a batch's or a Reservation's.
   [[nodiscard]] record::BatchMemory overdraw(std::size_t bytes) KLAMM_EXCLUDES(mutex_);
@@ -92,7 +95,8 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
     std::size_t capacity = 0;
   };
   /// Counts `bytes` as used, waiting until `deadline` if necessary.
-  [[nodiscard]] Status reserve(std::size_t bytes, TimePoint deadline) KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] Status reserve(std::size_t bytes, TimePoint deadline, const detail::Interruptible* caller)
+      KLAMM_REQUIRES(mutex_);
   /// Counts `bytes` as used in exchange for an offered reservation. Returns false if none suits.
   [[nodiscard]] bool takeOffer(std::int64_t bytes) KLAMM_REQUIRES(mutex_);
   /// Returns a free chunk for `bytes` that are already counted. If there is none, the chunk has no memory yet.

@@ -50,11 +50,11 @@ std::uint64_t OutstandingWork::nextGeneration() {
   return ++current_;
 }
 
-bool OutstandingWork::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
+bool OutstandingWork::waitForOlderThan(std::uint64_t before, TimePoint deadline, const detail::Interruptible* caller) {
   const MutexLock lock(mutex_);
   ++waiting_;
-  const bool done =
-      changed_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) { return noneOlderThan(before); });
+  const bool done = waitUnlessInterrupted(changed_, mutex_, deadline, caller,
+                                          [&]() KLAMM_REQUIRES(mutex_) { return noneOlderThan(before); });
   --waiting_;
   return done;
 }

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/clock.h"
+#include "base/interruptible_wait.h"
 #include "base/mutex.h"
 
 namespace klamm::producer {
@@ -25,8 +26,9 @@ class OutstandingWork {
   void backdate(std::uint64_t& generation, std::uint64_t older) KLAMM_EXCLUDES(mutex_);
   /// Begins the next generation and returns it.
   [[nodiscard]] std::uint64_t nextGeneration() KLAMM_EXCLUDES(mutex_);
-  /// Waits for all batches of earlier generations. Returns false on timeout.
-  bool waitForOlderThan(std::uint64_t generation, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  /// Waits for all batches of earlier generations. Returns false on timeout, or if the caller is interrupted.
+  bool waitForOlderThan(std::uint64_t generation, TimePoint deadline, const detail::Interruptible* caller = nullptr)
+      KLAMM_EXCLUDES(mutex_);
   /// Returns true if waitForOlderThan() would not wait.
   [[nodiscard]] bool hasFinished(std::uint64_t generation) KLAMM_EXCLUDES(mutex_);
   /// Ends all current and later waits. The counts of a failed producer may never reach zero.

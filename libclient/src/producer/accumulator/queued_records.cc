@@ -145,10 +145,11 @@ Topic* QueuedRecords::nextTopic(const Topic* previous) const {
   return next == queues_.end() ? nullptr : next->second.topic;
 }
 
-bool QueuedRecords::awaitTurn(const Topic& topic, TimePoint deadline) {
+bool QueuedRecords::awaitTurn(const Topic& topic, TimePoint deadline, const detail::Interruptible* caller) {
   const MutexLock lock(mutex_);
   const std::uint64_t last = pushed_;
-  return visited_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) { return !hasEarlierRecord(topic, last); });
+  return waitUnlessInterrupted(visited_, mutex_, deadline, caller,
+                               [&]() KLAMM_REQUIRES(mutex_) { return !hasEarlierRecord(topic, last); });
 }
 
 bool QueuedRecords::hasEarlierRecord(const Topic& topic, std::uint64_t last) const {

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/interruptible_wait.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "producer/accumulator/memory_pool.h"
@@ -75,7 +76,8 @@ class QueuedRecords {
   /// Iterates over the topics that have records. Null is the start and the end.
   [[nodiscard]] Topic* nextTopic(const Topic* previous) const KLAMM_EXCLUDES(mutex_);
   /// Blocks until the records that hold the topic back now have left. Returns false on timeout.
-  [[nodiscard]] bool awaitTurn(const Topic& topic, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] bool awaitTurn(const Topic& topic, TimePoint deadline, const detail::Interruptible* caller)
+      KLAMM_EXCLUDES(mutex_);
 
   [[nodiscard]] bool empty() const noexcept { return removed() == pushed_; }
   /// Returns how many records have left the queues so far.

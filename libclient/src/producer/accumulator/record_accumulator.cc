@@ -120,7 +120,9 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
   const TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.wallMillis(), upperSize(record)};
   const std::size_t needed = record::BatchHeader::kSize + size.record;
   // A new record must not overtake the queued ones. A queued record would wait for itself here.
-  if (queued == nullptr && topic.queuedRecordsGoFirst(topic.partitionCount())) KLAMM_TRY(awaitTurn(topic, deadline));
+  if (queued == nullptr && topic.queuedRecordsGoFirst(topic.partitionCount())) {
+    KLAMM_TRY(awaitTurn(topic, deadline, record.caller));
+  }
 
   // Memory is taken without the partition's lock, and anything may change meanwhile. So each pass starts over.
   record::BatchMemory spare;
@@ -170,15 +172,16 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
       }
       wanted = std::max(needed, limitChunk(chunkSize(queue, batch)));
     }
-    KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline, queued));
+    KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline, queued, record.caller));
   }
 }
 
-Status RecordAccumulator::awaitTurn(const Topic& topic, TimePoint& deadline) {
+Status RecordAccumulator::awaitTurn(const Topic& topic, TimePoint& deadline, const detail::Interruptible* caller) {
   if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "earlier records of the topic are still queued");
   if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
   // A callback's deadline has always passed. It must not block the I/O thread, which empties the queue.
-  if (deadline > clock_.now() && queued_.awaitTurn(topic, deadline)) return {};
+  if (deadline > clock_.now() && queued_.awaitTurn(topic, deadline, caller)) return {};
+  if (deadline > clock_.now() && isInterrupted(caller)) return fail(detail::stoppedError());
   return fail(ErrorCode::BufferExhausted, "earlier records of the topic got no memory within max.block.ms");
 }
 
@@ -416,7 +419,8 @@ std::size_t RecordAccumulator::limitChunk(std::size_t chunk) const noexcept {
 }
 
 Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, TimePoint& deadline,
-                                                          const QueuedRecord* queued) {
+                                                          const QueuedRecord* queued,
+                                                          const detail::Interruptible* caller) {
   // Try without waiting first, because a wait ends the lingering of all batches.
   Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
   if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
@@ -429,7 +433,7 @@ Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, Tim
   // Lingering batches may hold the memory that we need, so have them sent.
   const LingerSuspension noLinger(*this);
   if (onExhausted_) onExhausted_();
-  return pool_->take(bytes, deadline);
+  return pool_->take(bytes, deadline, caller);
 }
 
 void RecordAccumulator::resumeLinger() noexcept {

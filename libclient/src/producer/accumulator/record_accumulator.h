@@ -150,9 +150,9 @@ class RecordAccumulator {
   /// Limits a chunk to what the queued records leave of buffer.memory, so that no batch has to wait for their topics.
   [[nodiscard]] std::size_t limitChunk(std::size_t chunk) const noexcept;
   [[nodiscard]] Result<record::BatchMemory> takeMemory(std::size_t bytes, TimePoint& deadline,
-                                                       const QueuedRecord* queued);
+                                                       const QueuedRecord* queued, const detail::Interruptible* caller);
   /// Waits until the records that are in the topic's queue have left it.
-  [[nodiscard]] Status awaitTurn(const Topic& topic, TimePoint& deadline);
+  [[nodiscard]] Status awaitTurn(const Topic& topic, TimePoint& deadline, const detail::Interruptible* caller);
   [[nodiscard]] bool accepts(std::optional<unsigned> transaction, const QueuedRecord* queued = nullptr) const noexcept {
     if (queued != nullptr) return !closed();
     return acceptsRecords() && (!transaction || *transaction == transactionNumber());

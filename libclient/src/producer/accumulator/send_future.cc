@@ -19,6 +19,7 @@
 #include <new>
 #include <utility>
 
+#include "base/interruptible_wait.h"
 #include "base/result.h"
 #include "base/time_limit.h"
 #include "client/logging/stderr_log.h"
@@ -110,7 +111,7 @@ void SendState::abandon() noexcept {
   complete({}, ErrorCode::Closed);
 }
 
-bool SendState::waitUntil(TimePoint deadline) {
+bool SendState::waitUntil(TimePoint deadline, const Interruptible* caller) {
   if (isReady()) return true;
   // There is no queue if send() has put the record in no batch. A future counts as a waiter only once, or repeated
   // timed waits would look like many threads, for which the sender keeps lingering.
@@ -119,7 +120,8 @@ bool SendState::waitUntil(TimePoint deadline) {
   const MutexLock lock(mutex_);
   if (!completed_) completed_.emplace();
   const auto ready = [this] { return isReady(); };
-  if (deadline != TimePoint::max()) return completed_->waitUntil(mutex_, deadline, ready);
+  if (deadline != TimePoint::max() || caller != nullptr)
+    return waitUnlessInterrupted(*completed_, mutex_, deadline, caller, ready);
   completed_->wait(mutex_, ready);
   return true;
 }
@@ -166,14 +168,16 @@ detail::SendState& SendFuture::state() const {
   return *state_;
 }
 
-RecordMetadata SendFuture::get() { return valueOrThrow(result()); }
+RecordMetadata SendFuture::get(const std::stop_token& stop) { return valueOrThrow(result(stop)); }
 
-Result<RecordMetadata> SendFuture::result() {
-  wait();
+Result<RecordMetadata> SendFuture::result(const std::stop_token& stop) {
+  if (!state().waitUntil(TimePoint::max(), detail::StopRequest(stop).ifPossible())) return fail(detail::stoppedError());
   return std::exchange(state_, nullptr)->read();
 }
 
-void SendFuture::wait() const { state().waitUntil(TimePoint::max()); }
+void SendFuture::wait(const std::stop_token& stop) const {
+  if (!state().waitUntil(TimePoint::max(), detail::StopRequest(stop).ifPossible())) throwError(detail::stoppedError());
+}
 
 std::future_status SendFuture::waitForSeconds(double seconds) const {
   using Seconds = std::chrono::duration<double>;

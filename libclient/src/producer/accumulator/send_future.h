@@ -65,8 +65,8 @@ class SendState {
   /// Fails the future of a callback that never ran. Logs nothing, because send() has thrown.
   void abandon() noexcept;
   [[nodiscard]] bool isReady() const noexcept { return isReady_.load(std::memory_order_acquire); }
-  /// Returns false on timeout.
-  bool waitUntil(TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  /// Returns false on timeout, or if the caller is interrupted.
+  bool waitUntil(TimePoint deadline, const Interruptible* caller = nullptr) KLAMM_EXCLUDES(mutex_);
   /// Requires isReady().
   [[nodiscard]] Result<RecordMetadata> read();
 

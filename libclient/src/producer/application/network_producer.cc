@@ -25,6 +25,7 @@
 
 #include "base/check.h"
 #include "base/format.h"
+#include "base/interruptible_wait.h"
 #include "base/time_limit.h"
 #include "client/config/checked_config.h"
 #include "client/config/client_config.h"
@@ -331,9 +332,10 @@ Status NetworkProducer::whenWritable(DoneCallback callback) {
 
 // ---- metadata and metrics -------------------------------------------------------------------------------------------
 
-Result<std::vector<PartitionInfo>> NetworkProducer::partitionsFor(std::string_view topic) {
+Result<std::vector<PartitionInfo>> NetworkProducer::partitionsFor(std::string_view topic,
+                                                                  const detail::Interruptible* caller) {
   KLAMM_TRY(checkUsable("look up partitions"));
-  return topics_.partitionsFor(topic);
+  return topics_.partitionsFor(topic, caller);
 }
 
 Result<std::int32_t> NetworkProducer::tryPartitionCount(std::string_view name) {
@@ -382,17 +384,20 @@ Status NetworkProducer::checkTransactional(TransactionCall call) const {
   return fail(ErrorCode::IllegalState, formatted("cannot {} without transactional.id", nameOf(call)));
 }
 
-Status NetworkProducer::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+Status NetworkProducer::transact(TransactionCall call, const detail::Interruptible* caller,
+                                 std::shared_ptr<const GroupOffsets> offsets) {
   KLAMM_TRY(checkTransactional(call));
   // A callback would block the thread that must receive the coordinator's response. Only Begin needs no response.
   if (client_->loop().runsHere() && call != TransactionCall::Begin)
     return fail(ErrorCode::IllegalState, formatted("cannot {} from a callback", nameOf(call)));
-  return transactions_->call(call, std::move(offsets));
+  return transactions_->call(call, std::move(offsets), caller);
 }
 
-Status NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
+Status NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                 const detail::Interruptible* caller) {
   KLAMM_TRY(checkOffsets(offsets, group));
-  return transact(TransactionCall::SendOffsets, std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
+  return transact(TransactionCall::SendOffsets, caller,
+                  std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
 }
 
 Status NetworkProducer::initTransactionsAsync(DoneCallback callback) {
@@ -442,7 +447,7 @@ void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr
 
 // ---- flush and close ------------------------------------------------------------------------------------------------
 
-Status NetworkProducer::flush(Millis timeout) {
+Status NetworkProducer::flush(Millis timeout, const detail::Interruptible* caller) {
   if (!owningProcess_.isCurrent()) return fail(forkedChildError("flush"));
   // flush() waits for all callbacks, so inside one it would wait for itself.
   if (client_->loop().runsHere()) return fail(ErrorCode::IllegalState, "cannot call flush() from a callback");
@@ -453,8 +458,8 @@ Status NetworkProducer::flush(Millis timeout) {
   const std::uint64_t next = accumulator_.outstanding().nextGeneration();
   sender_.driveOrDefer();
   // The wait also ends if the client fails, and that must not look like a successful flush.
-  if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return checkNotFailed();
-  return fail(flushTimedOut(timeout));
+  if (accumulator_.outstanding().waitForOlderThan(next, deadline, caller)) return checkNotFailed();
+  return fail(isInterrupted(caller) ? detail::stoppedError() : flushTimedOut(timeout));
 }
 
 Status NetworkProducer::flushAsync(Millis timeout, DoneCallback callback) {

@@ -43,14 +43,22 @@ class NetworkProducer final : public detail::ProducerBackend {
 
   [[nodiscard]] Status send(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Status sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Status flush(Millis timeout) override;
-  [[nodiscard]] Status initTransactions() override { return transact(TransactionCall::Init); }
-  [[nodiscard]] Status beginTransaction() override { return transact(TransactionCall::Begin); }
-  [[nodiscard]] Status sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) override;
-  [[nodiscard]] Status commitTransaction() override { return transact(TransactionCall::Commit); }
-  [[nodiscard]] Status abortTransaction() override { return transact(TransactionCall::Abort); }
+  [[nodiscard]] Status flush(Millis timeout, const detail::Interruptible* caller = nullptr) override;
+  [[nodiscard]] Status initTransactions(const detail::Interruptible* caller = nullptr) override {
+    return transact(TransactionCall::Init, caller);
+  }
+  [[nodiscard]] Status beginTransaction() override { return transact(TransactionCall::Begin, /*caller=*/nullptr); }
+  [[nodiscard]] Status sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                const detail::Interruptible* caller = nullptr) override;
+  [[nodiscard]] Status commitTransaction(const detail::Interruptible* caller = nullptr) override {
+    return transact(TransactionCall::Commit, caller);
+  }
+  [[nodiscard]] Status abortTransaction(const detail::Interruptible* caller = nullptr) override {
+    return transact(TransactionCall::Abort, caller);
+  }
   [[nodiscard]] Status close(Millis timeout) override;
-  [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic) override;
+  [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(
+      std::string_view topic, const detail::Interruptible* caller = nullptr) override;
   [[nodiscard]] Metrics metrics() const override;
   [[nodiscard]] Health health() const override { return healthOf(client_->log()); }
   [[nodiscard]] Status trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
@@ -93,7 +101,8 @@ class NetworkProducer final : public detail::ProducerBackend {
     return accumulator_.transactionNumber() != transaction;
   }
   [[nodiscard]] std::unique_ptr<TransactionDriver> makeTransactions(Random& random);
-  [[nodiscard]] Status transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  [[nodiscard]] Status transact(TransactionCall call, const detail::Interruptible* caller,
+                                std::shared_ptr<const GroupOffsets> offsets = {});
   [[nodiscard]] Status checkTransactional(TransactionCall call) const;
   /// Returns why `call`, such as "send", is refused: this is a forked child, or the producer has failed or is closed.
   [[nodiscard]] Status checkUsable(std::string_view call) const;

@@ -50,7 +50,7 @@ Result<Topic*> TopicLookup::usableTopic(const detail::BytesRecord& record, TimeP
   }
 
   if (deadline == RecordAccumulator::kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
-  return awaitTopic(record.topic, record.partition.value_or(-1), deadline);
+  return awaitTopic(record.topic, record.partition.value_or(-1), deadline, record.caller);
 }
 
 Result<Topic*> TopicLookup::findTopic(std::string_view name, std::int32_t partition,
@@ -80,7 +80,8 @@ Result<Topic*> TopicLookup::findTopic(std::string_view name, std::int32_t partit
   return nullptr;
 }
 
-Result<Topic*> TopicLookup::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
+Result<Topic*> TopicLookup::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline,
+                                       const detail::Interruptible* caller) {
   client::Metadata& metadata = client_.metadata();
   client::Snapshot snapshot = metadata.snapshot();
 
@@ -95,7 +96,7 @@ Result<Topic*> TopicLookup::awaitTopic(std::string_view name, std::int32_t parti
       return fail(ErrorCode::WouldBlock, formatted("the metadata of topic '{}' has not arrived yet", name));
     if (client_.loop().runsHere()) return fail(cannotWaitFor(name));
 
-    Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
+    Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline, caller);
     // close() does not wait for a record that is in no batch yet, so the record must not go on to enter one.
     if (closing_.load(std::memory_order_acquire))
       return fail(ErrorCode::Closed, "the producer was closed while the call waited for metadata");
@@ -141,16 +142,17 @@ void TopicLookup::touch(Topic& topic) {
   client_.metadata().touch(topic.name);
 }
 
-Result<std::vector<PartitionInfo>> TopicLookup::partitionsFor(std::string_view topic) {
+Result<std::vector<PartitionInfo>> TopicLookup::partitionsFor(std::string_view topic,
+                                                              const detail::Interruptible* caller) {
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
-  KLAMM_TRY(awaitTopic(topic, -1, deadline));
+  KLAMM_TRY(awaitTopic(topic, -1, deadline, caller));
 
   // A newer snapshot may have dropped the topic meanwhile.
   client::Snapshot snapshot = client_.metadata().snapshot();
   while (snapshot->topic(topic) == nullptr) {
     if (client_.loop().runsHere()) return fail(cannotWaitFor(topic));
     client_.metadata().touch(topic);
-    KLAMM_TRY_ASSIGN(snapshot, client::awaitUpdate(client_.metadata(), snapshot->version, deadline));
+    KLAMM_TRY_ASSIGN(snapshot, client::awaitUpdate(client_.metadata(), snapshot->version, deadline, caller));
   }
   return snapshot->partitionInfos(topic);
 }

@@ -30,10 +30,12 @@ class TopicLookup {
   /// Marks the topic as in use, at most once a second.
   void touch(Topic& topic);
   /// Blocks for up to max.block.ms.
-  [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic);
+  [[nodiscard]] Result<std::vector<PartitionInfo>> partitionsFor(std::string_view topic,
+                                                                 const detail::Interruptible* caller);
 
  private:
-  [[nodiscard]] Result<Topic*> awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline);
+  [[nodiscard]] Result<Topic*> awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline,
+                                          const detail::Interruptible* caller);
 
   RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;

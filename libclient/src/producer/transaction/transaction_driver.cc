@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/format.h"
 #include "base/health_board.h"
+#include "base/interruptible_wait.h"
 #include "client/errors/reaction.h"
 #include "producer/transaction/transaction_requests.h"
 
@@ -67,7 +68,8 @@ void TransactionDriver::publish() noexcept {
   if (core_.hasResult() || !core_.inTransaction()) changed_.notifyAll();
 }
 
-Status TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+Status TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,
+                               const detail::Interruptible* caller) {
   if (std::optional<Status> result = beginCall(call, std::move(offsets))) return *std::move(result);
 
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
@@ -75,9 +77,10 @@ Status TransactionDriver::call(TransactionCall call, std::shared_ptr<const Group
   // With max.block.ms=0, the call must not sleep at all.
   if (deadline > clock_.now()) {
     const MutexLock lock(mutex_);
-    changed_.waitUntil(mutex_, deadline, [this]() KLAMM_REQUIRES(mutex_) { return core_.hasResult(); });
+    waitUnlessInterrupted(changed_, mutex_, deadline, caller,
+                          [this]() KLAMM_REQUIRES(mutex_) { return core_.hasResult(); });
   }
-  return endCall(call);
+  return endCall(call, isInterrupted(caller));
 }
 
 std::optional<Status> TransactionDriver::beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
@@ -103,12 +106,13 @@ bool TransactionDriver::hasResult() const {
   return core_.hasResult();
 }
 
-Status TransactionDriver::endCall(TransactionCall call) {
+Status TransactionDriver::endCall(TransactionCall call, bool wasInterrupted) {
   const MutexLock lock(mutex_);
   KLAMM_CHECK(inCall_);
   inCall_ = false;
   noLinger_.reset();
-  return core_.hasResult() ? core_.takeResult() : fail(core_.timeoutError(call));
+  if (core_.hasResult()) return core_.takeResult();
+  return fail(wasInterrupted ? detail::stoppedError() : core_.timeoutError(call));
 }
 
 void TransactionDriver::beginClose() {

@@ -28,8 +28,9 @@ class TransactionDriver {
                     client::CoordinatorFinder& coordinators, const Clock& clock, Random& random,
                     std::function<void()> driveSender, Log log = {});
 
-  /// Makes a call and blocks for up to max.block.ms.
-  [[nodiscard]] Status call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  /// Makes a call and blocks for up to max.block.ms, or until the caller is interrupted.
+  [[nodiscard]] Status call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {},
+                            const detail::Interruptible* caller = nullptr);
   /// Lets a commit finish or aborts the transaction, until `deadline`. After that, all calls fail with Closed.
   void close(TimePoint deadline);
 
@@ -37,8 +38,8 @@ class TransactionDriver {
   /// Returns the result if it is known at once. Otherwise endCall() must follow.
   [[nodiscard]] std::optional<Status> beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets);
   [[nodiscard]] bool hasResult() const;
-  /// Returns the result, or a timeout if there is none yet.
-  [[nodiscard]] Status endCall(TransactionCall call);
+  /// Returns the result, or if there is none yet, a timeout or Wakeup.
+  [[nodiscard]] Status endCall(TransactionCall call, bool wasInterrupted = false);
   void beginClose();
   [[nodiscard]] bool inTransaction() const;
   [[nodiscard]] bool isCommitting() const KLAMM_EXCLUDES(mutex_);

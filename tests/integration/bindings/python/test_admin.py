@@ -301,3 +301,12 @@ def test_asyncio_close_waits_only_for_calls_that_are_not_cancelled(config, topic
     before = handles()
     asyncio.run(main())
     assert handles() <= before
+
+
+def test_a_wakeup_ends_a_call():
+    with klamm.testing.Cluster() as cluster, klamm.Admin(cluster.client_config()) as admin:
+        cluster.pause(1)
+        admin.wakeup()
+        pytest.raises(errors.WakeupError, admin.list_topics, timeout=3600)
+        cluster.resume(1)
+        assert not admin.list_topics()

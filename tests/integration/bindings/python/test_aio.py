@@ -389,3 +389,30 @@ async def test_a_send_after_all_tasks_were_cancelled_is_stored(kafka):
         kafka.release("Metadata")
         await asyncio.wait([worker])
     assert kafka.values("t") == [b"last"]
+
+
+async def test_a_poll_waits_for_its_count_and_a_cancelled_one_takes_nothing(kafka, member, committed):
+    async with aio.Consumer(member | {"auto.commit.interval.ms": 10}, ["t"]) as consumer:
+        polling = asyncio.create_task(consumer.poll(count=12))
+        while not consumer.assignment() or consumer.current_lag(("t", 0)) != 10:
+            await asyncio.sleep(0.01)
+        await consumer.commit()
+        await cancel(polling)
+        assert polling.cancelled() and committed() == 0
+
+        polling = asyncio.create_task(consumer.poll(count=12))
+        for _ in range(3):
+            await asyncio.to_thread(kafka.produce, "t", ["late"])
+        assert [record.offset for record in await polling] == list(range(12))
+
+
+async def test_a_cancelled_commit_is_sent_once(kafka, member):
+    async with aio.Consumer(member | {"enable.auto.commit": False}, ["t"]) as consumer:
+        await consumer.poll()
+        kafka.fail_requests("OffsetCommit", "COORDINATOR_LOAD_IN_PROGRESS")
+        kafka.pause(1)
+        committing = asyncio.create_task(consumer.commit())
+        await asyncio.sleep(0)
+        await cancel(committing)
+        kafka.resume(1)
+    assert len(kafka.requests("OffsetCommit")) == 1

@@ -1,5 +1,6 @@
 """The blocking consumer. No commit may cover a record that the application has not finished."""
 
+import _thread
 import contextlib
 import itertools
 import threading
@@ -202,3 +203,138 @@ def test_a_loop_that_commits_each_record_runs_the_callbacks(member):
             consumer.committed([T0])  # waits for the last commit
             consumer.commit_async(on_commit=lambda _, error: results.append(error))
             assert len(results) >= record.offset - 1
+
+
+# ---- an interrupted commit
+
+
+def test_a_wakeup_ends_a_commit_that_a_frozen_broker_holds_up_and_close_waits_for_it(kafka, member, committed):
+    with klamm.Consumer(member | {"enable.auto.commit": False}, ["t"]) as consumer:
+        take(consumer, 3)
+        kafka.pause(1)
+        threading.Timer(0.05, consumer.wakeup).start()
+        pytest.raises(errors.WakeupError, consumer.commit, timeout=3600)
+        consumer.wakeup()  # must not end the close
+        kafka.resume(1)
+    assert committed() == 3
+
+
+def test_an_interrupted_commit_is_not_retried(kafka, member):
+    with klamm.Consumer(member | {"enable.auto.commit": False}, ["t"]) as consumer:
+        take(consumer, 3)
+        kafka.fail_requests("OffsetCommit", "COORDINATOR_LOAD_IN_PROGRESS")
+        kafka.pause(1)
+        consumer.wakeup()
+        pytest.raises(errors.WakeupError, consumer.commit)
+        kafka.resume(1)
+    assert len(kafka.requests("OffsetCommit")) == 1
+
+
+# ---- a poll that waits for a number of records
+
+
+def offsets(records):
+    return [record.offset for record in records]
+
+
+@contextlib.contextmanager
+def meanwhile(function):
+    """Calls the function on another thread, when the block has probably begun to wait."""
+    timer = threading.Timer(0.2, function)
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.join()
+
+
+def await_buffered(consumer):
+    """Polls until the ten records have been fetched, without taking any."""
+    while not consumer.assignment() or consumer.current_lag(T0) != 10:
+        with meanwhile(consumer.wakeup):
+            pytest.raises(errors.WakeupError, consumer.poll, count=11)
+
+
+def test_a_poll_waits_for_its_count_and_returns_no_more(kafka, member):
+    with klamm.Consumer(member, ["t"]) as consumer:
+        assert offsets(consumer.poll(30, count=4)) == [0, 1, 2, 3]
+        with meanwhile(lambda: [kafka.produce("t", ["late"]) for _ in range(5)]):
+            assert offsets(consumer.poll(count=9)) == list(range(4, 13))
+
+
+def test_a_poll_returns_fewer_records_at_its_timeout_and_does_not_spin(member):
+    with klamm.Consumer(member, ["t"]) as consumer:
+        await_buffered(consumer)
+        passes, run_events = [], consumer._backend.reader.run_events
+        consumer._backend.reader.run_events = lambda handle: passes.append(run_events(handle))
+        assert offsets(consumer.poll(0.3, count=11)) == list(range(10))
+        assert len(passes) < 20
+
+
+def test_transaction_markers_do_not_count(kafka, member):
+    def transact(count):
+        for _ in range(count):
+            with producer.transaction():
+                producer.send("t", "late")
+
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        producer.init_transactions()
+        transact(3)
+        with klamm.Consumer(member, ["t"]) as consumer, meanwhile(lambda: transact(3)):
+            assert len(consumer.poll(count=16)) == 16
+
+
+def test_a_poll_does_not_wait_for_more_than_its_buffer_holds(kafka, member):
+    for _ in range(5):
+        kafka.produce("t", [bytes(1000)])
+    with klamm.Consumer(member | {"max.partition.fetch.bytes": 1500}, ["t"]) as consumer:
+        assert 0 < len(consumer.poll(count=100)) < 15
+
+
+def test_the_records_that_a_poll_waits_with_are_not_committed_and_go_to_the_next_owner(kafka, member, committed):
+    config = member | {"auto.commit.interval.ms": 10, "heartbeat.interval.ms": 50}
+    with klamm.Consumer(config, ["t"]) as consumer:
+        await_buffered(consumer)
+        consumer.subscribe(["t"], on_partitions_lost=lambda _: consumer.wakeup())
+        kafka.expire_members("g")
+        pytest.raises(errors.WakeupError, consumer.poll, count=11)
+        await_buffered(consumer)
+    assert committed() == 0
+    with klamm.Consumer(config, ["t"]) as consumer:
+        assert offsets(consumer.poll(count=10)) == list(range(10))
+
+
+def test_ctrl_c_ends_the_wait_for_a_count_and_loses_no_record(member):
+    with klamm.Consumer(member, ["t"]) as consumer:
+        await_buffered(consumer)
+        with meanwhile(_thread.interrupt_main):
+            pytest.raises(KeyboardInterrupt, consumer.poll, count=11)
+        assert offsets(consumer.poll(count=10)) == list(range(10))
+
+
+def test_a_bad_record_or_a_break_ends_the_wait_for_a_count(member):
+    with klamm.Consumer(member, ["t"], value_deserializer=lambda value: 1 / (int(value) - 2)) as consumer:
+        assert offsets(consumer.poll(count=10)) == [0, 1]
+        pytest.raises(errors.RecordDeserializationError, consumer.poll, count=10)
+        consumer.seek(T0, 3)
+        for record in consumer.poll(count=7):
+            if record.offset == 7:
+                break
+        assert offsets(consumer.poll(count=7)) == [8, 9]
+
+
+def test_paused_partitions_do_not_count(kafka, member):
+    kafka.create_topic("u")
+    with klamm.Consumer(member) as consumer:
+        consumer.assign([T0, ("u", 0)])
+        await_buffered(consumer)
+        consumer.pause([T0])
+        with meanwhile(lambda: [kafka.produce("u", ["late"]) for _ in range(3)]):
+            assert [record.topic for record in consumer.poll(count=3)] == ["u"] * 3
+
+
+def test_a_count_must_not_exceed_max_poll_records(member):
+    with klamm.Consumer(member | {"max.poll.records": 5}, ["t"]) as consumer:
+        with pytest.raises(errors.IllegalArgumentError, match="max.poll.records is 5"):
+            consumer.poll(0, count=6)
+        pytest.raises(ValueError, consumer.poll, 0, count=0)

@@ -6,6 +6,7 @@ import os
 import pickle
 import re
 import select
+import threading
 import time
 
 import pytest
@@ -289,3 +290,45 @@ def test_no_callback_is_lost_if_one_closes_and_exits(kafka):
         pytest.raises(errors.ClosedError, producer.send, "t", b"")
         pytest.raises(errors.ClosedError, producer.poll)
     assert offsets == [1]
+
+
+def test_a_wakeup_ends_each_wait_and_drops_only_the_records_that_were_not_queued(kafka):
+    kafka.create_topic("t")
+    with klamm.Producer(kafka.client_config() | {"buffer.memory": 100_000}) as producer:
+        producer.send_and_wait("t", "first")
+        kafka.pause(1)
+        for call in (
+            lambda: producer.send_and_wait("t", bytes(60_000)),
+            lambda: producer.send("t", bytes(60_001)),
+            lambda: producer.send("other", "no metadata"),
+            lambda: producer.partitions_for("other"),
+            producer.flush,
+        ):
+            threading.Timer(0.02, producer.wakeup).start()
+            pytest.raises(errors.WakeupError, call)
+        producer.wakeup()  # must not end the close
+        threading.Timer(0.1, kafka.resume, [1]).start()
+    assert kafka.values("t") == [b"first", bytes(60_000)]
+
+
+def test_a_wakeup_ends_the_waits_of_all_threads(kafka):
+    with klamm.Producer(kafka.client_config()) as producer, concurrent.futures.ThreadPoolExecutor() as pool:
+        kafka.pause(1)
+        calls = [pool.submit(producer.partitions_for, "t") for _ in range(4)]
+        wait_until(lambda: len(producer._backend.driver._blocked) == len(calls), "all threads wait")
+        producer.wakeup()
+        assert [type(call.exception()) for call in calls] == [errors.WakeupError] * len(calls)
+        kafka.resume(1)
+
+
+def test_a_commit_of_a_transaction_can_be_repeated_after_a_wakeup(kafka):
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        producer.init_transactions()
+        producer.begin_transaction()
+        producer.send_and_wait("t", "tea")
+        kafka.pause(1)
+        producer.wakeup()
+        pytest.raises(errors.WakeupError, producer.commit_transaction)
+        kafka.resume(1)
+        producer.commit_transaction()
+    assert kafka.values("t", at_least=1) == [b"tea"]

@@ -4,6 +4,7 @@ import collections
 import concurrent.futures
 import contextlib
 import inspect
+import threading
 
 import pytest
 from klammtest.tables import read_table
@@ -241,3 +242,31 @@ def test_the_loop_refuses_automatic_commits_and_uncommitted_input(
     with klamm.Consumer(member | settings, ["t"]) as consumer, klamm.Producer(member) as producer:
         with pytest.raises(errors.ConfigError, match="enable.auto.commit=false"):
             klamm.consume_transform_produce(consumer, producer, print)
+
+
+def test_the_loop_gives_up_a_frozen_broker_after_a_wakeup(kafka, member, monkeypatch):
+    def freeze(record):
+        if record.offset == 0:
+            kafka.pause(1)
+            consumer.wakeup()
+
+    monkeypatch.setattr("klamm._transform._DRAIN_TIMEOUT", 0.05)
+    writing = kafka.client_config() | {"transactional.id": "x", "max.block.ms": 3_600_000}
+    with klamm.Consumer(member | READING, ["t"]) as consumer, klamm.Producer(writing) as producer:
+        producer.init_transactions()
+        pytest.raises(errors.KafkaTimeoutError, klamm.consume_transform_produce, consumer, producer, freeze)
+        kafka.resume(1)
+
+
+def test_a_wakeup_of_the_producer_ends_the_loop_after_its_transaction(kafka, member, committed):
+    def interrupt(record):
+        if record.offset == 0:
+            kafka.pause(1)
+            producer.wakeup()
+            threading.Timer(0.1, kafka.resume, [1]).start()
+
+    writing = kafka.client_config() | {"transactional.id": "x"}
+    with klamm.Consumer(member | READING, ["t"]) as consumer, klamm.Producer(writing) as producer:
+        producer.init_transactions()
+        klamm.consume_transform_produce(consumer, producer, interrupt)
+    assert committed() > 0
