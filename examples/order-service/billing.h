@@ -2,6 +2,8 @@
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 
+#include <chrono>
+#include <iostream>
 #include <map>
 #include <sstream>
 #include <stop_token>
@@ -24,8 +26,15 @@ inline void runBilling(std::stop_token stop, klamm::Config config) {
       return;
     }
     const auto invoice = "order " + id + ": " + std::to_string(prices.at(drink)) + " cents";
-    // Returning finishes the order, so wait until its invoice is stored.
-    invoices.send({.topic = "invoices", .key = order.key, .value = invoice}).get();
+    try {
+      // Returning finishes the order, so wait until its invoice is stored, or the consumer gives up.
+      const std::stop_token giveUp = attempt.stopToken();
+      invoices.send({.topic = "invoices", .key = order.key, .value = invoice}, giveUp).get(giveUp);
+    } catch (const klamm::WakeupException&) {
+      std::cerr << "not delivered: " + invoice + "\n";
+      throw;
+    }
   };
   orders.run({"orders"}, bill, stop);
+  invoices.close(std::chrono::seconds(0));  // an invoice that is left belongs to an unfinished order
 }

@@ -13,12 +13,13 @@ from functools import partial
 
 import klamm
 import klamm.testing
-from klammtest.run import BIN
+from klammtest.run import BIN, wait_until
 
 import pages
 
 PARTITIONS = 6
 COMMIT_INTERVAL = 1  # ParallelConsumer's default, in seconds
+STOP_LIMIT = 20  # the seconds that the tutorials promise
 
 
 @contextlib.contextmanager
@@ -47,6 +48,11 @@ def traffic(kafka):
             sending.result()
 
 
+def python_service():
+    (source,) = (block.code for block in pages.blocks_of("docs/tutorial-python.md") if "billing.py" in block.words)
+    return [sys.executable, "-c", source]
+
+
 class Services(unittest.TestCase):
     def setUp(self):
         self.kafka = self.enterContext(klamm.testing.Cluster(nodes=3))
@@ -57,8 +63,40 @@ class Services(unittest.TestCase):
         self.check([BIN / "order-service"])
 
     def test_the_python_service_loses_no_order(self):
-        (source,) = (block.code for block in pages.blocks_of("docs/tutorial-python.md") if "billing.py" in block.words)
-        self.check([sys.executable, "-c", source])
+        self.check(python_service())
+
+    def test_the_cpp_service_stops_in_time_with_a_frozen_cluster(self):
+        self.check_frozen_stop([BIN / "order-service"])
+
+    def test_the_python_service_stops_in_time_with_a_frozen_cluster(self):
+        self.check_frozen_stop(python_service())
+
+    def check_frozen_stop(self, command):
+        self.kafka.produce("orders", ["1 tea"], key="alice")
+        service = subprocess.Popen([*command, self.kafka.bootstrap_servers], stderr=subprocess.PIPE, text=True)
+        self.enterContext(service)
+        self.addCleanup(service.kill)
+        self.kafka.values("invoices", at_least=1)
+        self.kafka.hold_requests("Produce", topic="invoices", count=1000)
+        self.kafka.produce("orders", ["2 coffee"], key="alice")
+        self.kafka.await_held("Produce")
+        for node in 1, 2, 3:
+            self.kafka.pause(node)
+
+        began = time.monotonic()
+        service.terminate()
+        _, log = service.communicate(timeout=STOP_LIMIT)
+        print(f"stopped in {time.monotonic() - began:.1f} s with a frozen cluster")
+        self.assertEqual(service.returncode, 0, log)
+        self.assertRegex(log, "not delivered: order 2: 300 cents")
+        self.assertNotRegex(log, "not delivered: order 1")
+
+        for node in 1, 2, 3:
+            self.kafka.resume(node)
+        self.kafka.drop_held("Produce")
+        self.kafka.expire_members("billing")
+        self.addCleanup(self.enterContext(subprocess.Popen([*command, self.kafka.bootstrap_servers])).kill)
+        wait_until(lambda: b"order 2: 300 cents" in self.kafka.values("invoices"), "the next process bills the order")
 
     def check(self, command):
         with traffic(self.kafka) as orders:
