@@ -43,7 +43,15 @@ from ._producer import Producer
 from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
 from ._share import AcknowledgeType, ShareConsumer
 from ._transform import consume_transform_produce
-from ._types import Metric, OAuthBearerToken, OffsetAndMetadata, OffsetAndTimestamp, TimestampType, TopicPartition
+from ._types import (
+    Health,
+    Metric,
+    OAuthBearerToken,
+    OffsetAndMetadata,
+    OffsetAndTimestamp,
+    TimestampType,
+    TopicPartition,
+)
 from .errors import KafkaError
 
 __all__ = [
@@ -67,6 +75,7 @@ __all__ = [
     "Deserializer",
     "GroupDescription",
     "GroupListing",
+    "Health",
     "KafkaError",
     "MemberDescription",
     "Metric",

@@ -968,6 +968,7 @@ void ConsumerDriver::abandonRebalance() {
 
 void ConsumerDriver::leave(const std::string& reason, std::uint64_t departures) {
   departures_ = departures;
+  log_.onUnsubscribed();
   abandonRebalance();
   // unsubscribe() comes here even without group.id, and there is then no commits_.
   if (commits_) commits_->release(nullptr);

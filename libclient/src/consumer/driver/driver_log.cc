@@ -9,6 +9,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/health_board.h"
+
 namespace klamm::consumer {
 namespace {
 
@@ -91,7 +93,11 @@ void DriverLog::onRevoked(const TopicPartitions& partitions) {
 }
 
 void DriverLog::onPolled(const Membership& membership, const GroupActions& actions) {
-  if (!actions.loss.empty()) log_.warn("lost the membership of {}: {}", group_, actions.loss);
+  if (!actions.loss.empty()) {
+    const std::string problem = formatted("lost the membership of {}: {}", group_, actions.loss);
+    log_.warn("{}", problem);
+    reportLastingProblem(log_, &group_, problem);
+  }
   const std::string_view before = std::exchange(state_, membership.stateName());
   if (before != state_) log_.debug("{}: {} -> {}", group_, before, state_);
   for (const GroupRequest& request : actions.requests) {
@@ -120,7 +126,12 @@ void DriverLog::groupResponse(protocol::ApiKey api, client::NodeId node, const E
   // A classic join is complete only with its SyncGroup. If a JoinGroup ended the stall, a SyncGroup that always fails
   // would never cause a warning.
   heartbeats_.succeed(group, now);
-  if (!error && (api == ApiKey::SyncGroup || api == ApiKey::ConsumerGroupHeartbeat)) joins_.succeed(group, now);
+  if (error || (api != ApiKey::SyncGroup && api != ApiKey::ConsumerGroupHeartbeat)) return;
+  joins_.succeed(group, now);
+  // The response to the heartbeat with which a KIP-848 member leaves does not end its loss.
+  if (isJoin) clearProblem(log_, &group_);
 }
+
+void DriverLog::onUnsubscribed() noexcept { clearProblem(log_, &group_); }
 
 }  // namespace klamm::consumer

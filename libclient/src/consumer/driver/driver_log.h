@@ -30,6 +30,7 @@ class DriverLog {
   void onRevoked(const TopicPartitions& partitions);
 
   void onPolled(const Membership& membership, const GroupActions& actions);
+  void onUnsubscribed() noexcept;
   void groupResponse(protocol::ApiKey api, client::NodeId node, const Error& error, TimePoint now);
 
  private:

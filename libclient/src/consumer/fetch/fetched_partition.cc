@@ -85,6 +85,7 @@ void FetchedPartition::inspect(const Buffer& records) {
 
     lastBatchBytes_ = (*batch)->sizeInBytes();
     intactBytes += lastBatchBytes_;
+    if (!header.isControl()) recordCount_ += header.count;
     nextFetch_ = std::max(nextFetch_, header.nextOffset());
     lastBatch_ = BatchFingerprint{header.lastOffset(), header.crc};
   }
@@ -121,6 +122,7 @@ bool FetchedPartition::inspectMessage(BytesView bytes) {
   const auto message = read.value_or(std::nullopt);
   if (!message) return false;
   lastBatchBytes_ = message->sizeInBytes;
+  recordCount_ = std::numeric_limits<std::int32_t>::max();  // a compressed message does not say how many it has
   nextFetch_ = std::max(nextFetch_, message->offset + 1);
   lastBatch_ = BatchFingerprint{message->offset, message->crc};
   return true;

@@ -100,6 +100,10 @@ class FetchedPartition {
   void abandonWindow() {
     if (window_) window_->abandon();
   }
+  /// Returns how many records take() may still add, as far as the batch headers tell.
+  [[nodiscard]] std::size_t maxRecordsLeft() const noexcept {
+    return static_cast<std::size_t>(std::clamp<std::int64_t>(nextFetch_ - position_, 0, recordCount_));
+  }
   /// Returns the decompressed size of the records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
   [[nodiscard]] bool drained() const noexcept { return drained_ && !readError_; }
@@ -129,6 +133,7 @@ class FetchedPartition {
   FetchedSource source_;
   std::size_t lastBatchBytes_ = 0;
   std::int64_t nextFetch_ = 0;
+  std::int64_t recordCount_ = 0;  ///< without control records
   std::optional<BatchFingerprint> lastBatch_;
   Error error_;  ///< found after the last valid batch
   bool isBrokerError_ = false;
