@@ -24,7 +24,7 @@ from ._clock import monotonic
 from ._driver import LEVELS, Driver, apply_log_variable, is_in_hub, log, run
 from ._library import Handle
 from ._reports import Reports
-from ._types import Config, Metric, OAuthBearerToken, TokenCallback
+from ._types import Config, Health, Metric, OAuthBearerToken, TokenCallback
 
 EXIT_TIMEOUT = 10.0
 """Seconds to close a client after Ctrl-C, or one that the application left open, unless that is a producer."""
@@ -149,6 +149,15 @@ class Backend(abc.ABC):
         """Closes the client without waiting for a broker."""
         getattr(c, f"{self.kind}_close")(handle, 0)
 
+    def wakeup(self) -> None:
+        """Makes all calls that are waiting, or else the next that waits, raise WakeupError. close() is not interrupted.
+
+        The work of such a call goes on in the background, as after a timeout. Only a record that is not queued yet is
+        not sent. Any thread or signal handler may call it. Java has it only for consumers. Never raises.
+        """
+        with contextlib.suppress(errors.IllegalStateError):
+            self.driver.interrupt()
+
     def prepare_exit(self) -> None:
         """Is called when the process ends, before any client is closed."""
 
@@ -228,13 +237,13 @@ class Backend(abc.ABC):
             if self.is_closed:
                 self.reports.failures.forget_callback_errors()
 
-    async def leave(self, error: BaseException | None) -> None:
+    async def leave(self, error: BaseException | None, timeout: float | None = None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
         if error is None:
-            await self.close()
+            await self.close(timeout)
             return
         try:
-            await self.close(None if isinstance(error, (Exception, SystemExit, GeneratorExit)) else EXIT_TIMEOUT)
+            await self.close(timeout if isinstance(error, (Exception, SystemExit, GeneratorExit)) else EXIT_TIMEOUT)
         except Exception as failure:
             self._log_failure(failure)
 
@@ -269,7 +278,7 @@ class Backend(abc.ABC):
         driver, handle = self._driver, self._handle
         if driver is None or handle is None:
             return
-        self.is_closing = True
+        self.is_closing = driver.ignores_interruptions = True
         driver.wake()
         try:
             await self.finish(timeout)
@@ -370,6 +379,22 @@ class Client[C: Backend]:
         backend = self._use()
         handle = backend._handle  # keeps the native client alive if another thread closes it
         return _library.metrics(getattr(c, f"{backend.kind}_metrics"), handle) if handle else []
+
+    def health(self) -> Health:
+        """Says whether the client can do its work, and otherwise why not. Never waits, and any thread may call it.
+
+        A problem begins when the client would warn that its work is stalled, usually after 5 seconds. It ends when that
+        work succeeds, or 15 seconds after its last failure. A client that is closed or has failed fatally stays
+        unhealthy. The call sends no request, so a client that has not tried anything yet is healthy.
+
+        Java has no counterpart. Raises nothing.
+        """
+        backend = self._use()
+        handle = backend._handle  # keeps the native client alive if another thread closes it
+        if handle is None or backend.is_closing:
+            return Health(str(backend.closed_error()))
+        health = _library.create("health", getattr(c, f"{backend.kind}_health"), handle)
+        return Health((c.health_problem(health) or b"").decode(errors="replace"))
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(f"cannot copy or pickle a {type(self).__name__}: pass its config instead")

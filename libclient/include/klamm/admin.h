@@ -8,6 +8,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
+#include <klamm/health.h>
 #include <klamm/metrics.h>
 
 #include <future>
@@ -56,6 +57,10 @@ struct AdminResult {
 ///   listShareGroupOffsets and describeTransactions fail with NotCoordinatorException on the wrong broker. They leave
 ///   the coordinator in their results unset.
 /// - listOffsets and describeProducers fail with NotLeaderOrFollowerException on the wrong broker.
+///
+/// To end all waits for its futures at a stop request, close the client:
+///
+///     const std::stop_callback onStop(stop, [&] { admin.close(0ms); });
 ///
 /// Behaves like org.apache.kafka.clients.admin.KafkaAdminClient in Kafka 4.4.
 ///
@@ -354,6 +359,9 @@ class KLAMM_EXPORT Admin {
 
   /// Returns the metrics of the client's connections, under Kafka's names. It also works during and after close().
   [[nodiscard]] Metrics metrics() const;
+
+  /// Says whether the client can do its work; see Health. Never blocks. Any thread may call it at any time.
+  [[nodiscard]] Health health() const;
 
   /// Waits for the pending calls and closes the client. Calls that are still pending after `timeout` fail with
   /// TimeoutException, and new calls fail with IllegalStateException. It is safe to close twice, so another thread can

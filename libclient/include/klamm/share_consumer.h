@@ -9,7 +9,9 @@
 #include <klamm/detail/owned.h>
 #include <klamm/detail/share_backend.h>
 #include <klamm/exceptions.h>
+#include <klamm/health.h>
 #include <klamm/timeout.h>
+#include <klamm/wait_limit.h>
 
 #include <chrono>
 #include <cstdint>
@@ -52,8 +54,8 @@ struct ShareConsumerOptions {
 ///
 /// Calls throw IllegalStateException if the consumer is closed or moved from, and inside the acknowledgement callback.
 ///
-/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call metrics()
-/// and wakeup(). Only wakeup() is safe in a signal handler.
+/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call health(),
+/// metrics() and wakeup(). Only wakeup() is safe in a signal handler.
 template <class K, class V>
 class ShareConsumer {
  public:
@@ -113,10 +115,11 @@ class ShareConsumer {
     throwIfError(backend_->acknowledge(topic, partition, offset, type));
   }
 
-  /// Sends the acknowledgements, and blocks for up to `timeout` or default.api.timeout.ms. Returns each partition's
+  /// Sends the acknowledgements, and blocks until `limit`, by default default.api.timeout.ms. Returns each partition's
   /// result instead of throwing it: InvalidRecordState if a lock has expired, NotLeaderOrFollower or NetworkException
-  /// if the locks were lost, or RequestTimedOut. Those records may be delivered again. May throw WakeupException.
-  AcknowledgementResults commitSync(std::optional<Timeout> timeout = {});
+  /// if the locks were lost, or RequestTimedOut. Those records may be delivered again. Throws WakeupException after
+  /// wakeup() or a stop request. The acknowledgements are still sent then, and close() waits for them.
+  AcknowledgementResults commitSync(const WaitLimit& limit = {});
 
   /// Sends the acknowledgements without waiting.
   void commitAsync() { throwIfError(backend_->commitAsync()); }
@@ -135,6 +138,9 @@ class ShareConsumer {
   /// acknowledgements-send-total, acknowledgements-error-total, heartbeat-total, rebalance-total and
   /// last-poll-seconds-ago, and a Consumer's fetch and connection metrics without lag and lead.
   [[nodiscard]] Metrics metrics() const;
+
+  /// Says whether the consumer can do its work; see Health. Never blocks. Any thread may call it at any time.
+  [[nodiscard]] Health health() const { return backend_->health(); }
 
   /// Interrupts the current poll() or commitSync(), or the next one, with WakeupException.
   void wakeup() noexcept {
@@ -216,8 +222,8 @@ ConsumerRecords<K, V> ShareConsumer<K, V>::pollWith(Millis timeout, detail::Poll
 }
 
 template <class K, class V>
-AcknowledgementResults ShareConsumer<K, V>::commitSync(std::optional<Timeout> timeout) {
-  return valueOrThrow(backend_->commitSync(timeout));
+AcknowledgementResults ShareConsumer<K, V>::commitSync(const WaitLimit& limit) {
+  return valueOrThrow(backend_->commitSync(limit));
 }
 
 template <class K, class V>

@@ -14,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/health_board.h"
 #include "base/process.h"
 #include "base/result.h"
 #include "consumer/common/unfinished_records.h"
@@ -36,11 +37,12 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   Status poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) override;
   Status acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                      AcknowledgeType type) override;
-  Result<AcknowledgementResults> commitSync(ApiTimeout timeout) override;
+  Result<AcknowledgementResults> commitSync(const WaitLimit& limit) override;
   Status commitAsync() override;
   Status setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) override;
   Result<std::optional<Millis>> acquisitionLockTimeoutMs() override;
   Result<Metrics> metrics() override;
+  [[nodiscard]] Health health() const override { return healthOf(client_->log()); }
   void wakeup() noexcept override;
   Status close(Millis timeout) override;
   Result<int> readyDescriptor() override;
