@@ -26,13 +26,14 @@ klamm_layer(klamm_consumer ${src}/consumer DEPENDS klamm_client klamm_record FEA
 klamm_layer(klamm_admin ${src}/admin DEPENDS klamm_client COLD)
 set_property(TARGET klamm_admin PROPERTY UNITY_BUILD_BATCH_SIZE 7)  # as one file, it would take minutes
 klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_consumer klamm_admin)
+klamm_layer(klamm_reading ${src}/reading DEPENDS klamm_consumer)
 
 # These run per record, and a unity build would change what is inlined.
 klamm_compile_alone(src/base/crc32c.cc src/consumer/fetch/fetched_partition.cc src/producer/application/network_producer.cc
                     src/protocol/decode.cc src/protocol/encode.cc src/protocol/frame.cc)
 klamm_compile_alone(src/base/check.cc)  # the test package.installed.quiet lets only this object abort
 
-klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing)
+klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing klamm_reading)
 
 if(KLAMM_BUILD_SERDES)
   klamm_layer(klamm_avro ${src}/avro DEPENDS klamm_json)

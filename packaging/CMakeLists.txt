@@ -3,7 +3,7 @@
 
 set(common_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
                   klamm_producer klamm_consumer klamm_admin)  # the broker's shared library includes these too
-set(client_layers ${common_layers} klamm_processing)
+set(client_layers ${common_layers} klamm_processing klamm_reading)
 set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator klamm_authentication
                   klamm_server klamm_handlers klamm_replication klamm_share klamm_node klamm_http_server klamm_faults klamm_broker klamm_explore)
 

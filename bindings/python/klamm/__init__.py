@@ -42,6 +42,7 @@ from ._parallel import ParallelConsumer
 from ._producer import Producer
 from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
 from ._share import AcknowledgeType, ShareConsumer
+from ._table import Table
 from ._transform import consume_transform_produce
 from ._types import Metric, OAuthBearerToken, OffsetAndMetadata, OffsetAndTimestamp, TimestampType, TopicPartition
 from .errors import KafkaError
@@ -86,6 +87,7 @@ __all__ = [
     "Serializer",
     "ShareConsumer",
     "SharePartitionOffsetInfo",
+    "Table",
     "TimestampType",
     "TopicDescription",
     "TopicPartition",

@@ -1,0 +1,96 @@
+#include "consumer/application/reading_access.h"
+
+#include <utility>
+
+#include "client/errors/cause.h"
+
+namespace klamm::consumer {
+namespace {
+
+Result<TopicShape> topicShapeIn(const protocol::MetadataResponse& response, const std::string& name) {
+  for (const auto& topic : response.topics) {
+    if (topic.name != name) continue;
+    if (topic.errorCode == ErrorCode::UnknownTopicOrPartition)
+      return fail(topic.errorCode, "topic '" + name + "' does not exist");
+    if (topic.errorCode != ErrorCode::None) return fail(client::topicError(topic.errorCode, name));
+    if (!topic.partitions.empty()) return TopicShape{topic.topicId, static_cast<std::int32_t>(topic.partitions.size())};
+  }
+  // A topic without partitions would count as read to its end.
+  return fail(client::topicError(ErrorCode::LeaderNotAvailable, name));
+}
+
+}  // namespace
+
+bool ReadingAccess::isSubscribed() const {
+  const MutexLock lock(shared_.mutex);
+  const SubscriptionType type = shared_.subscriptions.type();
+  return type != SubscriptionType::None && type != SubscriptionType::Assigned;
+}
+
+auto ReadingAccess::describe(const std::string& topic) -> Lookup<TopicShape> {
+  auto lookup = std::make_shared<AwaitedResult<TopicShape>>();
+  // libc++ aligns a std::function too strictly for an InlineFunction.
+  auto done = std::make_shared<std::function<void(Result<protocol::MetadataResponse>)>>(
+      [topic, complete = consumer_.link_.completionOf(lookup)](const Result<protocol::MetadataResponse>& response) {
+        complete(response ? topicShapeIn(*response, topic) : fail(response.error()));
+      });
+  client::CallOptions options;
+  options.timeout = settings().group.requestTimeout;
+  options.deadline = clock().now() + options.timeout;
+  consumer_.link_.call([topic, options, done](ConsumerDriver& driver) {
+    protocol::MetadataRequest request;
+    request.topics.emplace().push_back({.name = topic});
+    request.allowAutoTopicCreation = false;
+    driver.network().send<protocol::MetadataRequest>(
+        client::kAnyNode, client::Channel::General, std::move(request), options,
+        [done](Result<protocol::MetadataResponse> response) { (*done)(std::move(response)); });
+  });
+  return lookup;
+}
+
+auto ReadingAccess::listOffsets(OffsetTargets targets) -> Lookup<FoundOffsets> {
+  auto lookup = std::make_shared<AwaitedResult<FoundOffsets>>();
+  consumer_.link_.call([targets = std::move(targets), deadline = clock().now() + settings().group.requestTimeout,
+                        done = consumer_.link_.completionOf(lookup)](ConsumerDriver& driver) {
+    driver.listOffsets(targets, deadline, done);
+  });
+  return lookup;
+}
+
+std::optional<std::int64_t> ReadingAccess::position(const TopicPartition& partition) const {
+  const MutexLock lock(shared_.mutex);
+  const PartitionState* state = shared_.subscriptions.partitions().find(partition);
+  if (state == nullptr || state->phase != PartitionState::Phase::Fetching || state->awaitsTopicCheck)
+    return std::nullopt;
+  return state->position.offset;
+}
+
+bool ReadingAccess::awaitsTransaction(const TopicPartition& partition) const {
+  const MutexLock lock(shared_.mutex);
+  const PartitionState* state = shared_.subscriptions.partitions().find(partition);
+  if (state == nullptr || !settings().fetch.readCommitted || state->lastStableOffset < 0) return false;
+  return state->lastStableOffset <= state->position.offset && state->lastStableOffset < state->highWatermark;
+}
+
+std::string ReadingAccess::whyMissing(const TopicPartition& partition) const {
+  return client::whyMissing(*consumer_.thread_->metadata().snapshot(), partition);
+}
+
+Error ReadingAccess::timeout(std::string description) const {
+  return consumer_.link_.withCause({ErrorCode::RequestTimedOut, std::move(description)});
+}
+
+std::uint64_t ReadingAccess::changes() const {
+  const MutexLock lock(shared_.mutex);
+  return shared_.changes;
+}
+
+Status ReadingAccess::waitForChange(std::uint64_t seen, TimePoint deadline, const std::stop_token& stop) {
+  const std::stop_callback onStop(stop, [this] {
+    const MutexLock lock(shared_.mutex);
+    shared_.notify();
+  });
+  return consumer_.link_.waitForChange(seen, deadline);
+}
+
+}  // namespace klamm::consumer
