@@ -8,6 +8,7 @@
 #include <klamm/producer.h>
 #include <klamm/prometheus.h>
 #include <klamm/share_consumer.h>
+#include <klamm/table.h>
 #include <klamm/transform.h>
 
 #include <atomic>
