@@ -43,6 +43,10 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.python LONG "the Python client, compared with confluent-kafka"
              TARGETS programs klamm-python NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py)
+  klamm_test(bench.features TIER bench TARGETS programs bench-klamm bench-rdkafka klamm-python NEEDS confluent pytest
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/features.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  klamm_test(bench.features LONG "tables and ranges, compared with loops on librdkafka"
+             TARGETS programs bench-klamm bench-rdkafka klamm-python NEEDS confluent pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/features.py)
   klamm_test(bench.explore TIER bench TIMEOUT 600 TARGETS programs NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py --quick)
   klamm_test(bench.explore LONG "what klamm explore adds to a run, and the guide's example"
              TARGETS programs NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py)

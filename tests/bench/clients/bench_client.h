@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -144,6 +145,16 @@ class Latencies {
   std::vector<std::int64_t> due_;
   std::vector<std::int64_t> sent_;
 };
+
+/// Prints the CPU time of all threads in ns per record. `work` returns its number of records, which must be --count.
+template <class Work>
+void printCpuPerRecord(const Arguments& arguments, Work work) {
+  const std::clock_t start = std::clock();
+  const auto records = static_cast<std::int64_t>(work());
+  if (records != arguments.number("count")) throw std::runtime_error(std::to_string(records) + " records were read");
+  std::printf("%.1f\n",
+              1e9 * static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC / static_cast<double>(records));
+}
 
 using Modes = std::map<std::string, void (*)(const Arguments&)>;
 

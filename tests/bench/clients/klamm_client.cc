@@ -4,6 +4,7 @@
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
 #include <klamm/share_consumer.h>
+#include <klamm/table.h>
 
 #include <atomic>
 #include <exception>
@@ -212,10 +213,36 @@ void sendAndWait(const Arguments& arguments) {
               1000 * static_cast<double>(threads.size()) / rate);
 }
 
-const Modes kModes = {
-    {"produce", produce},      {"consume", consume},           {"strings", strings}, {"latency", latency},
-    {"end-to-end", endToEnd},  {"send-and-wait", sendAndWait}, {"fill", fill},       {"share", share},
-    {"commit-all", commitAll}, {"commit-record", commitRecord}};
+void loadTable(const Arguments& arguments) {
+  printCpuPerRecord(arguments, [&] {
+    Table<std::string, std::string> table(configOf(arguments), arguments.text("topic"));
+    table.waitUntilCaughtUp();
+    return table.size();
+  });
+}
+
+void readRange(const Arguments& arguments) {
+  printCpuPerRecord(arguments, [&] {
+    Consumer<BytesView, BytesView> consumer(configOf(arguments));
+    std::int64_t count = 0;
+    for (const auto& record : consumer.read(arguments.text("topic"), {.to = std::chrono::system_clock::now()}))
+      count += record.value->empty() ? 0 : 1;
+    return count;
+  });
+}
+
+const Modes kModes = {{"produce", produce},
+                      {"consume", consume},
+                      {"strings", strings},
+                      {"latency", latency},
+                      {"end-to-end", endToEnd},
+                      {"send-and-wait", sendAndWait},
+                      {"fill", fill},
+                      {"share", share},
+                      {"commit-all", commitAll},
+                      {"commit-record", commitRecord},
+                      {"table", loadTable},
+                      {"range", readRange}};
 
 }  // namespace
 }  // namespace klamm::bench

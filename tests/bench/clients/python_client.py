@@ -1,4 +1,4 @@
-"""Runs one case of python.py, and prints the CPU time of all threads in ns per record.
+"""Runs one case of python.py or features.py, and prints the CPU time of all threads in ns per record.
 
 usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT
 
@@ -6,6 +6,7 @@ The Avro cases need the variable REGISTRY_URL.
 """
 
 import asyncio
+import datetime
 import inspect
 import itertools
 import os
@@ -43,6 +44,11 @@ if case.endswith("avro"):
 def report(first, second):
     global delivered
     delivered += 1
+
+
+def all_of(records):
+    assert records == count, f"{records} records were read"
+    return records
 
 
 def windows():
@@ -115,6 +121,15 @@ class Klamm:
                 size += len(record.value)
                 if size >= total:
                     return count
+
+    def table(self):
+        with klamm.Table({"bootstrap.servers": servers}, topic) as table:
+            table.wait_until_caught_up()
+            return all_of(len(table))
+
+    def range(self):
+        with klamm.Consumer({"bootstrap.servers": servers}) as consumer:
+            return all_of(sum(1 for record in consumer.read(topic, end=datetime.datetime.now()) if record.value))
 
 
 class Confluent:
@@ -195,6 +210,36 @@ class Confluent:
             while done < count:
                 done += sum(read(record.value(), context) == ORDER for record in consumer.consume(500, 1))
         return done
+
+    def batches_to_end(self):
+        settings = {"enable.auto.commit": False, "enable.partition.eof": True, "fetch.queue.backoff.ms": 10}
+        with confluent_kafka.Consumer(READING | settings | {"check.crcs": True}) as consumer:
+            unfinished = set(consumer.list_topics(topic).topics[topic].partitions)
+            consumer.assign([confluent_kafka.TopicPartition(topic, partition, 0) for partition in unfinished])
+            while unfinished:
+                yield consumer.consume(500, 0.1), unfinished
+
+    def table(self):
+        table = {}
+        for records, unfinished in self.batches_to_end():
+            for record in records:
+                if record.error():
+                    unfinished.remove(record.partition())
+                elif (value := record.value()) is None:
+                    table.pop(record.key(), None)
+                else:
+                    table[record.key()] = value
+        return all_of(len(table))
+
+    def range(self):
+        done = 0
+        for records, unfinished in self.batches_to_end():
+            for record in records:
+                if record.error():
+                    unfinished.remove(record.partition())
+                elif record.value():
+                    done += 1
+        return all_of(done)
 
 
 async def parallel_rate():

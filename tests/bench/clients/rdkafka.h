@@ -38,7 +38,7 @@ struct PartitionList;
 inline constexpr int kProducer = 0, kConsumer = 1;
 inline constexpr std::int32_t kAnyPartition = -1;
 inline constexpr int kCopy = 2;
-inline constexpr int kQueueFull = -184;
+inline constexpr int kQueueFull = -184, kPartitionEof = -191;
 
 using DeliveryCallback = void (*)(Client*, const Message*, void* opaque);
 
@@ -81,6 +81,7 @@ class Library {
   int (*subscribe)(Client*, const PartitionList*) = find("rd_kafka_subscribe");
   int (*pollSetConsumer)(Client*) = find("rd_kafka_poll_set_consumer");
   Queue* (*consumerQueue)(Client*) = find("rd_kafka_queue_get_consumer");
+  void (*destroyQueue)(Queue*) = find("rd_kafka_queue_destroy");
   std::ptrdiff_t (*consumeBatch)(Queue*, int millis, Message** messages,
                                  std::size_t size) = find("rd_kafka_consume_batch_queue");
   Message* (*consumerPoll)(Client*, int millis) = find("rd_kafka_consumer_poll");

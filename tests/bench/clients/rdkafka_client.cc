@@ -4,6 +4,7 @@
 #include <exception>
 #include <span>
 #include <thread>
+#include <unordered_map>
 
 #include "bench_client.h"
 #include "end_to_end.h"
@@ -257,11 +258,60 @@ void endToEnd(const Arguments& arguments) {
   load.print();
 }
 
+/// Calls onMessage for each record, until all partitions have reported their end.
+template <class OnMessage>
+void readToEnd(const Arguments& arguments, OnMessage onMessage) {
+  ClientHandle handle(arguments, rdkafka::kConsumer, nullptr,
+                      {{"group.id", "unused"}, {"enable.auto.commit", "false"}, {"enable.partition.eof", "true"}});
+  assignAll(handle, arguments);
+  auto& library = handle.library();
+  auto* queue = library.consumerQueue(handle.get());
+  std::vector<Message*> messages(1024);
+  for (std::int64_t open = arguments.number("partitions"); open > 0;) {
+    const auto count = library.consumeBatch(queue, 100, messages.data(), messages.size());
+    if (count < 0) handle.fail(library.lastError());
+    for (Message* message : std::span(messages.data(), static_cast<std::size_t>(count))) {
+      if (message->error == rdkafka::kPartitionEof)
+        --open;
+      else if (message->error != 0)
+        handle.fail(message->error);
+      else
+        onMessage(*message);
+      library.destroyMessage(message);
+    }
+  }
+  library.destroyQueue(queue);
+  library.closeConsumer(handle.get());
+}
+
+void loadTable(const Arguments& arguments) {
+  printCpuPerRecord(arguments, [&] {
+    std::unordered_map<std::string, std::string> table;
+    readToEnd(arguments, [&](const Message& message) {
+      std::string key(static_cast<const char*>(message.key), message.keyLength);
+      if (message.payload == nullptr)
+        table.erase(key);
+      else
+        table[std::move(key)].assign(static_cast<const char*>(message.payload), message.length);
+    });
+    return table.size();
+  });
+}
+
+void readRange(const Arguments& arguments) {
+  printCpuPerRecord(arguments, [&] {
+    std::int64_t count = 0;
+    readToEnd(arguments, [&](const Message& message) { count += message.length == 0 ? 0 : 1; });
+    return count;
+  });
+}
+
 void version(const Arguments& arguments) { std::puts(rdkafka::Library(arguments.text("library")).version()); }
 
-const Modes kModes = {{"produce", produce},      {"consume", consume},           {"strings", strings},
-                      {"latency", latency},      {"end-to-end", endToEnd},       {"version", version},
-                      {"commit-all", commitAll}, {"commit-record", commitRecord}};
+const Modes kModes = {
+    {"produce", produce},     {"consume", consume}, {"strings", strings},      {"latency", latency},
+    {"end-to-end", endToEnd}, {"version", version}, {"commit-all", commitAll}, {"commit-record", commitRecord},
+    {"table", loadTable},     {"range", readRange}};
 
 }  // namespace
 }  // namespace klamm::bench
