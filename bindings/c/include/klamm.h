@@ -587,6 +587,7 @@ KLAMM_API int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, cons
 #include "klamm_assignor.h"
 #include "klamm_loop.h"
 #include "klamm_parallel.h"
+#include "klamm_reading.h"
 #include "klamm_share.h"
 
 #endif

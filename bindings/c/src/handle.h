@@ -28,6 +28,8 @@ enum class HandleKind : std::uint32_t {
   ParallelConsumer,
   Attempt,
   ShareConsumer,
+  Range,
+  Table,
 };
 
 /// Threading: immutable.

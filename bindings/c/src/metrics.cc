@@ -11,6 +11,7 @@
 #include "producer.h"
 #include "share_consumer.h"
 #include "sized.h"
+#include "table.h"
 
 using namespace klamm;
 
@@ -75,6 +76,10 @@ int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** met
 int32_t klamm_share_consumer_metrics(klamm_share_consumer_t* consumer, klamm_metrics_t** metrics,
                                      klamm_error_t** error) {
   return consumerMetrics(consumer, metrics, error);
+}
+
+int32_t klamm_table_metrics(klamm_table_t* table, klamm_metrics_t** metrics, klamm_error_t** error) {
+  return consumerMetrics(table, metrics, error);
 }
 
 int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error) {

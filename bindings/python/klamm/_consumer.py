@@ -15,6 +15,7 @@ from ._clock import monotonic
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import ConsumerRecord
+from ._range import Bound, Range, RangeReader
 from ._reader import CommitCallback, Positions, Reader, TransactionLink, first_offsets
 from ._serialization import AnyDeserializer, Decoder
 from ._types import (
@@ -156,6 +157,11 @@ class ConsumerBackend(Backend):
         self._listeners.functions = {}
         self._listeners.interrupted = []
         self._listeners.raise_exception()
+
+    def read(self, topic: str, start: Bound, end: Bound, partition: int | None, timeout: float | None) -> RangeReader:
+        reader = RangeReader(self, self.reader, topic, (start, end), partition, timeout)
+        self.assign([])  # forgets the records of the last poll
+        return reader
 
     def subscription(self) -> list[str]:
         """Returns the subscribed topics, sorted, like Java's subscription(). Raises ClosedError after close()."""
@@ -592,6 +598,30 @@ class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], BlockingClient[Consumer
         """
         reader = self._backend.reader
         return reader.hand_out_list(run(reader.take(seconds("timeout", timeout))))
+
+    def read(
+        self,
+        topic: str,
+        *,
+        start: Bound = None,
+        end: Bound = None,
+        partition: int | None = None,
+        timeout: float | None = None,
+    ) -> Range[K, V]:
+        """Returns the records from `start` up to `end`, for a loop that ends by itself. Java has no such call.
+
+        start, end: a datetime, or an offset for each partition. The range never goes past the records that were
+            acknowledged when the loop began. It waits for the open transactions among those.
+        partition: the default is all partitions.
+        timeout: the longest wait without progress, in seconds. The default is default.api.timeout.ms.
+
+        It replaces the assignment. Do not poll until the range is complete; poll() then continues from its end.
+
+        Raises IllegalStateError if the consumer is subscribed, or commits automatically for a group. The loop raises
+        KafkaTimeoutError with the cause, UnknownTopicOrPartitionError, and the errors of poll(). After an exception
+        or a `break`, another loop over the same result continues with the next record.
+        """
+        return Range(self._backend.read(topic, start, end, partition, timeout))
 
     wakeup = plain(ConsumerBackend.wakeup)
     unsubscribe = blocking(ConsumerBackend.unsubscribe)

@@ -30,6 +30,9 @@ def rows_at(address: int, /) -> list[_Row]:
 def records_at(address: int, /) -> tuple[ConsumerRecord, ...]:
     """Converts a klamm_records_t, from its first record. NULL has none."""
 
+def table_get(table: int, key: bytes | str, /) -> tuple[ConsumerRecord, ...]:
+    """Returns a key's record in a klamm_table_t, or none."""
+
 def acknowledge(consumer: int, records: tuple[ConsumerRecord[Any, Any], ...], type: int, /) -> None:
     """Calls klamm_share_consumer_acknowledge() for each record."""
 

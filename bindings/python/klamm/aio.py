@@ -16,13 +16,15 @@ from ._consumer import ConsumerBase, ConsumerBackend
 from ._native import ConsumerRecord, RecordMetadata, try_send
 from ._parallel import ParallelBase
 from ._producer import ProducerBase, ProducerBackend
+from ._range import AsyncRange, Bound
 from ._reports import SendFuture
 from ._share import ShareBackend, ShareBase
+from ._table import AsyncTable
 from ._transform import TransformLoop
 from ._types import Config, Headers, TokenCallback
 from ._types import Data  # noqa: F401 (flake8 does not read the defaults of type parameters)
 
-__all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "ShareConsumer", "consume_transform_produce"]
+__all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "ShareConsumer", "Table", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
 _SECONDS_PER_TURN = 0.005  # nor one that reads a backlog
 
@@ -167,6 +169,18 @@ class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], AsyncClient[ConsumerBac
     async def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         return await self._backend.reader.poll(_arguments.seconds("timeout", timeout))
 
+    def read(
+        self,
+        topic: str,
+        *,
+        start: Bound = None,
+        end: Bound = None,
+        partition: int | None = None,
+        timeout: float | None = None,
+    ) -> AsyncRange[K, V]:
+        return AsyncRange(self._backend.read(topic, start, end, partition, timeout))
+
+    read.__doc__ = _consumer.Consumer.read.__doc__
     records.__doc__, poll.__doc__ = _consumer.Consumer.records.__doc__, _consumer.Consumer.poll.__doc__
     unsubscribe = awaiting(ConsumerBackend.unsubscribe)
     position = awaiting(ConsumerBackend.position)
@@ -230,6 +244,13 @@ class _ShareRecords(_share.IteratorBase):
         for record in reader.hand_out(reader.take_ready() or await reader.take_one(self.timeout)):
             return record
         raise StopAsyncIteration
+
+
+class Table[K = bytes, V = bytes](AsyncTable[K, V]):
+    """Works like klamm.Table, and has its arguments and errors. It keeps following while the loop is busy.
+
+    get() and snapshot() are coroutines because a serializer may have to wait for a schema. Nothing else suspends them.
+    """
 
 
 async def consume_transform_produce[K, V](

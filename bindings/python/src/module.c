@@ -12,6 +12,7 @@
 #include "record.h"
 #include "sender.h"
 #include "system.h"
+#include "table.h"
 
 /* Each call adds one file's types and functions, or returns false after setting an exception. */
 static bool add_all(PyObject* module) {
@@ -27,6 +28,7 @@ static bool add_all(PyObject* module) {
   if (!add_record(module)) return false;
   if (!add_sender(module)) return false;
   if (!add_system(module)) return false;
+  if (!add_table(module)) return false;
   return PyModule_AddStringConstant(module, "version", klamm_version()) == 0;
 }
 

@@ -13,6 +13,7 @@
 #include <klamm/exceptions.h>
 #include <klamm/interceptor.h>
 #include <klamm/rebalance_listener.h>
+#include <klamm/record_range.h>
 #include <klamm/timeout.h>
 
 #include <chrono>
@@ -170,6 +171,13 @@ class Consumer {
   template <class RecordKey, class RecordValue>
   void commitAsync(const ConsumerRecord<RecordKey, RecordValue>& record, CommitCallback callback = {}) {
     commitAsync(offsetAfter(record), std::move(callback));
+  }
+
+  /// Returns the records of a topic between two times or offsets, for a loop that ends by itself; see RecordRange.
+  /// Throws IllegalStateException if the consumer is subscribed, or commits automatically for a group.
+  [[nodiscard]] RecordRange<K, V> read(std::string topic, const RangeOptions& options = {}, std::stop_token stop = {}) {
+    return {valueOrThrow(detail::makeRangeBackend(*backend_, std::move(topic), options)), deserializers_, interceptors_,
+            std::move(stop)};
   }
 
   /// Sets the offset from which the next poll() reads a partition.

@@ -105,6 +105,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
 
  private:
   friend class ParallelAccess;
+  friend class ReadingAccess;
   class Guard;
   /// The work of one pass of poll(). Usually it only reads records.
   struct PollWork {

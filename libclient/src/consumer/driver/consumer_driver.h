@@ -99,6 +99,8 @@ class ConsumerDriver {
   /// has needs no request, and a request does not change the metadata.
   using TopicsDone = std::function<void(Result<PartitionsByTopic>)>;
   void describeTopics(const std::optional<std::string>& onlyTopic, TimePoint deadline, TopicsDone done);
+  /// For a request that changes nothing in the consumer.
+  [[nodiscard]] client::NetworkClient& network() const noexcept { return context_.network; }
   /// Ends the membership and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
   void close(GroupMembershipOperation operation, std::function<void()> done);

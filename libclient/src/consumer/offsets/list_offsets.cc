@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
+#include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {
 namespace {
@@ -43,13 +44,13 @@ std::vector<LeaderQuery> queriesByLeader(const OffsetTargets& targets, const cli
     entry.partitionIndex = partition.partition;
     // With the epoch, a broker whose view of the leader differs from ours refuses the request (KIP-320).
     entry.currentLeaderEpoch = known->leaderEpoch;
-    entry.timestamp = timestamp;
+    entry.timestamp = timestamp == kHighWatermark ? protocol::kLatestTimestamp : timestamp;
+    request.isolationLevel = readCommitted && timestamp != kHighWatermark ? 1 : 0;
   }
 
   std::vector<LeaderQuery> result;
   for (auto& [leader, request] : requests) {
     request.replicaId = -1;
-    request.isolationLevel = readCommitted ? 1 : 0;
     request.timeoutMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(timeout).count());
     result.push_back({leader, std::move(request)});
   }

@@ -27,6 +27,8 @@ namespace klamm::consumer {
 
 /// The timestamp to look up per partition: -2 for earliest, -1 for latest, or milliseconds since the Unix epoch.
 using OffsetTargets = std::map<TopicPartition, std::int64_t>;
+/// A target that gives the high watermark at any isolation level. It must be the target of all partitions of its query.
+inline constexpr std::int64_t kHighWatermark = INT64_MIN;
 
 struct FoundOffset {
   ErrorCode error = ErrorCode::None;
