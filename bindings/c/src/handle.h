@@ -29,6 +29,8 @@ enum class HandleKind : std::uint32_t {
   ParallelConsumer,
   Attempt,
   ShareConsumer,
+  Range,
+  Table,
 };
 
 /// Threading: immutable.

@@ -42,6 +42,7 @@ from ._parallel import ParallelConsumer
 from ._producer import Producer
 from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
 from ._share import AcknowledgeType, ShareConsumer
+from ._table import Table
 from ._transform import consume_transform_produce
 from ._types import (
     Health,
@@ -96,6 +97,7 @@ __all__ = [
     "Serializer",
     "ShareConsumer",
     "SharePartitionOffsetInfo",
+    "Table",
     "TimestampType",
     "TopicDescription",
     "TopicPartition",
