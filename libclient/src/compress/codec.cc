@@ -112,7 +112,8 @@ OutputBuffer::OutputBuffer(std::size_t hint, std::size_t plausible, std::size_t 
 
 bool OutputBuffer::grow() {
   if (capacity_ >= limit_) return false;
-  const std::size_t larger = std::min(std::max(capacity_ * 2, kPieceSize), limit_);
+  // A small buffer grows faster, but stays in proportion: a poll may keep thousands of them.
+  const std::size_t larger = std::min(std::max(capacity_ * 2, std::min(capacity_ * 4, kPieceSize)), limit_);
   auto memory = allocateShared(larger);
   std::memcpy(memory.get(), memory_.get(), size_);
   memory_ = std::move(memory);

@@ -6,7 +6,7 @@
 
 namespace klamm::compress::detail {
 
-/// The piece size for streams, and the initial growth step for one-shot decompression.
+/// The piece size for streams, and the size up to which one-shot decompression grows fourfold.
 inline constexpr std::size_t kPieceSize = 64 * 1024;
 
 [[nodiscard]] inline std::unexpected<Error> corrupt(CompressionType type, std::string_view problem) {
