@@ -37,14 +37,12 @@ namespace {
 
 /// The time for the last commit of released partitions, and for leaving the group.
 constexpr Millis kFinalCommitTimeout{5000};
-/// How often to check for events that do not wake a poll, such as a renewed session or free room in the buffer.
+/// How often to check for events that do not wake a poll, such as a renewed session.
 constexpr Duration kCheckInterval = Millis(50);
 constexpr Duration kHandlerCheckInterval = std::chrono::seconds(1);
 /// How often unchanged offsets are committed again. The offsets of an empty KIP-848 group expire by the time of their
 /// last commit. Renewing them at each commit would often store a deleted topic's offset for its successor.
 constexpr Duration kRenewalInterval = std::chrono::hours(1);
-/// The number of Fetch responses that may wait in memory even if maxBufferedBytes is used up.
-constexpr std::int64_t kMinFetchedResponses = 4;
 
 Millis millisUntil(TimePoint deadline, TimePoint now) noexcept {
   return std::chrono::ceil<Millis>(std::clamp<Duration>(deadline - now, {}, std::chrono::hours(1)));
@@ -180,14 +178,14 @@ Status Processor::step() {
     if (mayCommitEarly_ && (scheduler.wantsCommit() || scheduler.isAnySafe(resets))) nextCommit_ = now;
     return scheduler.advance(now);
   });
-  KLAMM_TRY(consumer_->resume(resumed));
+  full_.resume(resumed);
   if (now >= nextCommit_) KLAMM_TRY(commitAsync(now));
 
   // Poll until the next work is due. Nothing wakes the poll when a held partition's position becomes safe to commit.
   const TimePoint nextCheck = resets.empty() ? TimePoint::max() : now + kCheckInterval;
   const TimePoint nextWork = std::min({nextDue, nextCommit_, nextCheck});
   const TimePoint nextSessionCheck = followSession(now);
-  const TimePoint nextGrant = grantFetch(now);
+  const TimePoint nextGrant = full_.makeRoom(now);
   return poll(std::min({nextWork, nextSessionCheck, nextGrant}));
 }
 
@@ -209,22 +207,6 @@ TimePoint Processor::followSession(TimePoint now) {
   return now + (hasSession_ ? std::max((end - bootTime) / 2, kCheckInterval) : kCheckInterval);
 }
 
-TimePoint Processor::grantFetch(TimePoint now) {
-  const FetchedBytes fetched = access_.fetchedBytes();
-  const FetchGrant grant = dispatcher_->with([&](Scheduler& scheduler) {
-    return scheduler.grantFetch(fetched, std::max<std::int64_t>(kMinFetchedResponses * settings_.fetchMaxBytes, 1),
-                                now);
-  });
-  access_.setFetchLimit(grant.partitionBytes);
-
-  // While fetching is stopped, check for room regularly, because finished records do not wake the poll.
-  if (!grant.discard) return grant.partitionBytes > 0 ? TimePoint::max() : now + kCheckInterval;
-  // A stuck partition's batches are using the room that the others need. Free them, and decide again at once.
-  access_.discardFetched(*grant.discard);
-  discardedBytes_ += fetched.at(*grant.discard);
-  return now;
-}
-
 Status Processor::poll(TimePoint until) {
   RecordCopier copier(*dispatcher_, stages_, settings_.options.ordering, clock_);
   detail::FetchedRecords fetched;
@@ -236,12 +218,8 @@ Status Processor::poll(TimePoint until) {
   // handlers have made room meanwhile.
   const bool isRefusal = errorCodeOf(polled) == ErrorCode::SerializationFailed;
   if (!polled && !isRefusal && errorCodeOf(polled) != ErrorCode::Wakeup) return polled;
-  return full ? pause(*full) : Status();
-}
-
-Status Processor::pause(const TopicPartition& partition) {
-  const Status paused = consumer_->pause({partition});
-  return errorCodeOf(paused) == ErrorCode::IllegalState ? Status() : paused;  // the same poll() may have revoked it
+  if (full) full_.pause(*full, clock_.now());
+  return {};
 }
 
 Status Processor::commitAsync(TimePoint now) {
@@ -442,7 +420,7 @@ Metrics Processor::metrics() const {
                                                          {"retry-topic-records-total", counts.retryTopicRecords},
                                                          {"dead-letters-total", counts.deadLetters},
                                                          {"records-abandoned-total", counts.abandoned},
-                                                         {"discarded-bytes-total", discardedBytes_}};
+                                                         {"discarded-bytes-total", full_.discardedBytes()}};
 
   Metrics metrics;
   for (const auto& [name, value] : values)

@@ -21,6 +21,7 @@
 #include "consumer/application/parallel_access.h"
 #include "net/wakeup.h"
 #include "processing/dispatcher.h"
+#include "processing/paused_partitions.h"
 
 namespace klamm::processing {
 
@@ -45,11 +46,9 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   /// Creates the topics for failed records whose source exists, and subscribes.
   [[nodiscard]] Status subscribe(const std::set<std::string>& assignedTopics);
   [[nodiscard]] Status step();
-  /// These two return when to call them again.
+  /// Returns when to call it again.
   TimePoint followSession(TimePoint now);
-  [[nodiscard]] TimePoint grantFetch(TimePoint now);
   [[nodiscard]] Status poll(TimePoint until);
-  [[nodiscard]] Status pause(const TopicPartition& partition);
   [[nodiscard]] Status commitAsync(TimePoint now);
   void onCommit(const OffsetMap& stored, const std::vector<Commit::Progress>& progress, const Error& error);
 
@@ -75,7 +74,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   net::Wakeup wake_;  ///< for the waits outside poll()
   std::atomic<bool> hasRun_ = false;
   std::atomic<bool> isRunning_ = false;
-  std::atomic<std::int64_t> discardedBytes_ = 0;
+  PausedPartitions full_{settings_, *dispatcher_, access_};
   Stages stages_;
   std::set<std::string> missingTopics_;  ///< sources that did not exist, and the topics that wait for them
   std::vector<Thread> threads_;

@@ -28,19 +28,11 @@ namespace {
 /// The pause before a record runs again after the schema registry was unavailable.
 constexpr Duration kPostponement = Millis(1000);
 
-/// A partition is stuck if it takes this long for one of kStuckParts parts of its records, so about a minute for all.
-constexpr Duration kStuckTime = Millis(1000);
-constexpr std::int64_t kStuckParts = 64;
-constexpr std::int64_t kMinFetchBytes = 16 * 1024;
-
 /// These bound the memory for error messages, and for the producer's copies with their error headers.
 constexpr std::size_t kMaxFailed = 1000;
 constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
 
 bool isDueLater(const PendingRecord* a, const PendingRecord* b) noexcept { return a->due > b->due; }
-
-/// The last eighth is for fetches in flight, and for partitions that arrive while the others hold larger shares.
-std::int64_t sumOfShares(const Options& options) noexcept { return options.maxBufferedBytes / 8 * 7; }
 
 std::int64_t firstUnfinished(const Assignment& assignment) noexcept {
   return assignment.unfinished.empty() ? assignment.nextSequence : assignment.unfinished.front().sequence;
@@ -187,42 +179,6 @@ bool Scheduler::pauseIfFull(const TopicPartition& partition, std::int64_t bytes)
   if (!left.hasBytes(bytes)) assignment->paused->bytes = assignment->bytes / 2;
   if (left.records <= 0) assignment->paused->uncommitted = options_.maxUncommittedRecords / 2;
   return true;
-}
-
-FetchGrant Scheduler::grantFetch(const FetchedBytes& fetched, std::int64_t minimum, TimePoint now) {
-  std::int64_t total = 0;
-  for (const auto& [partition, bytes] : fetched) total += bytes;
-  // Fetched batches may use the room that the admitted records leave. `minimum` lets fetches go on when those records
-  // have taken all of it.
-  if (total < std::max(minimum, sumOfShares(options_) - counts_.bytes)) {
-    // Each full partition may be left with two fetches. Unless their batches are large, those take an eighth.
-    const std::int64_t bytes = options_.maxBufferedBytes / 8 / (2 * (counts_.paused + 1));
-    return {.partitionBytes = static_cast<std::int32_t>(std::clamp<std::int64_t>(bytes, kMinFetchBytes, INT32_MAX))};
-  }
-
-  // Fetching a batch again is the price for not letting stuck partitions stop all the others.
-  const bool isRoomWanted = counts_.paused < std::ssize(current_);
-  FetchGrant grant;
-  for (const auto& [partition, bytes] : fetched) {
-    Assignment* assignment = find(partition);
-    // A partition that is not paused frees its batches by itself, as polls admit their records.
-    if (assignment == nullptr || !assignment->paused) continue;
-
-    // Restart the clock at the first look, and after real progress. If any finished record counted, a partition that
-    // only crawls could keep the others from fetching.
-    const std::int64_t finished = assignment->nextSequence - std::ssize(assignment->unfinished);
-    if (assignment->finished < 0 ||
-        finished - assignment->finished > std::ssize(assignment->unfinished) / kStuckParts) {
-      assignment->finished = finished;
-      assignment->progressAt = now;
-    }
-
-    // Discard the batches of one stuck partition at a time, the one that frees the most. If all partitions are paused,
-    // none could use the room.
-    const bool isLargest = !grant.discard || bytes > fetched.at(*grant.discard);
-    if (isRoomWanted && now - assignment->progressAt >= kStuckTime && isLargest) grant.discard = partition;
-  }
-  return grant;
 }
 
 void Scheduler::maybeResume(Assignment& assignment) {

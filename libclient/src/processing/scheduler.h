@@ -54,10 +54,6 @@ struct Assignment {
   };
   std::optional<ResumeThreshold> paused = {};
 
-  /// How many records had finished at `progressAt`, when grantFetch() last saw enough progress.
-  std::int64_t finished = -1;
-  TimePoint progressAt = {};
-
   std::int64_t nextOffset = -1;
   std::int64_t nextSequence = 0;
   std::int64_t sentSequence = 0;  ///< of the last commit that was started
@@ -87,14 +83,10 @@ struct Capacity {
   }
 };
 
-/// The memory of the fetched batches that each partition has not admitted yet.
-using FetchedBytes = std::map<TopicPartition, std::int64_t>;
-
-/// What the consumer may fetch next. Threading: value type.
-struct FetchGrant {
-  std::int32_t partitionBytes = 0;             ///< 0 stops fetching
-  std::optional<TopicPartition> discard = {};  ///< a stuck partition whose batches must make room for the others
-};
+/// The last eighth is for fetches in flight, and for partitions that arrive while the others hold larger shares.
+[[nodiscard]] inline std::int64_t sumOfShares(const Options& options) noexcept {
+  return options.maxBufferedBytes / 8 * 7;
+}
 
 /// Offsets to commit, and what to note when that has succeeded. Threading: value type.
 struct Commit {
@@ -154,9 +146,6 @@ class Scheduler {
   /// Returns true if a record of this size does not fit. The partition is then paused until half of it is free.
   [[nodiscard]] bool pauseIfFull(const TopicPartition& partition, std::int64_t bytes);
   [[nodiscard]] TopicPartitions takeResumed() { return std::exchange(resumed_, {}); }
-  /// Grants room for fetches while `fetched` and the admitted records fit in the buffer, or `fetched` is below
-  /// `minimum`. A full partition thus keeps its batches, and the partitions take turns if not all of theirs fit.
-  [[nodiscard]] FetchGrant grantFetch(const FetchedBytes& fetched, std::int64_t minimum, TimePoint now);
   /// Returns the records that have ended, for the thread that allocated them to free. Other threads would contend with
   /// it for malloc's lock.
   [[nodiscard]] std::list<PendingRecord> takeRemoved() noexcept { return std::exchange(removed_, {}); }

@@ -161,8 +161,8 @@ TEST(PollOfACompressedBacklog, UsesTheIoThreadUnlessItsMemoryIsRationed) {
     for (record::BatchReader reader(Buffer::unowned(backlog.bytes)); !reader.rest().empty();)
       fixture.broker.logs[kT0].push_back((*reader.next())->bytes());
     fixture.broker.ends[kT0] = 10;
+    if (isRationed) ParallelAccess(*fixture.backend).limitFetches({.sumOfShares = 1'000'000'000});
     ASSERT_TRUE(fixture.backend->assign({kT0}));
-    if (isRationed) ParallelAccess(*fixture.backend).setFetchLimit(1'000'000);
     fixture.prefetch();
     fixture.isBusy = true;
     EXPECT_EQ(fixture.poll().size(), 1U);

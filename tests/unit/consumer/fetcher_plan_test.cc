@@ -58,9 +58,8 @@ TEST_F(IdlePartitions, NewSessionListsThem) {
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.size(), 2U);
 }
 
-TEST_F(IdlePartitions, FollowTheMetadataAndTheRoom) {
-  subscriptions_.setFetchLimit(500);
-  EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(1).partitionMaxBytes, 500);
+TEST_F(IdlePartitions, FollowTheMetadata) {
+  ASSERT_EQ(plan().size(), 1U);
   auto topic = std::make_shared<client::TopicMetadata>(*cluster_.topics["t"]);
   topic->partitions[2].leader = 3;
   cluster_.topics["t"] = topic;

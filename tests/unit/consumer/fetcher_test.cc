@@ -10,23 +10,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST_F(FetcherTest, FetchesWholeBatchesWithinTheGrantedRoom) {
-  assign({{"t", 0}});
-  subscriptions_.setFetchLimit(0);
-  EXPECT_TRUE(plan().empty());
-  const auto size = static_cast<std::int32_t>(batch(0).size());
-  const auto nextLimit = [&](std::int32_t room) {
-    subscriptions_.setFetchLimit(room);
-    const std::int32_t limit = plan().at(0).body.topics.at(0).partitions.at(0).partitionMaxBytes;
-    respond(1, {data(0, batch(state(0).nextFetch))});
-    consumeOldestBuffered();
-    return limit;
-  };
-  EXPECT_EQ(nextLimit(500), 500);
-  EXPECT_EQ(nextLimit(3 * size - 1), 2 * size + size / 8);
-  EXPECT_EQ(nextLimit(1), size + size / 8);
-}
-
 TEST_F(FetcherTest, SendsOneFetchPerLeader) {
   settings_.rack = "r";
   settings_.readCommitted = true;

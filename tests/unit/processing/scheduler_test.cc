@@ -179,45 +179,6 @@ TEST_F(Scheduling, AResetIsCommittedOnlyAfterTheRecordsBeforeIt) {
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets, reset) << "a second reset may be in a new topic";
 }
 
-TEST_F(Scheduling, FetchedBatchesStopFurtherFetchesAndOnlyAStuckPartitionLosesThem) {
-  Scheduler& scheduler = make({.maxBufferedBytes = 900});
-  add(first, 0, "aaaa");
-  ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
-  EXPECT_GT(scheduler.grantFetch({{first, 383}}, 1, now).partitionBytes, 0);
-  const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
-  EXPECT_EQ(grant(0s).partitionBytes, 0);
-  EXPECT_FALSE(grant(999ms).discard);
-  scheduler.succeed(scheduler.start());
-  static_cast<void>(scheduler.start());
-  EXPECT_FALSE(grant(6s).discard) << "a record has finished";
-  EXPECT_EQ(grant(7s).discard, first);
-}
-
-TEST_F(Scheduling, AStuckPartitionMakesRoomEvenIfItKeepsTheWorkersBusy) {
-  Scheduler& scheduler = make({.concurrency = 1, .maxBufferedBytes = 900});
-  add(first, 0, "abcd");
-  ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
-  const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
-  EXPECT_FALSE(grant(0s).discard);
-  EXPECT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::Retry);
-  static_cast<void>(scheduler.start());
-  EXPECT_EQ(grant(1s).discard, first);
-  add(second, 0, "efgh");
-  ASSERT_TRUE(scheduler.pauseIfFull(second, 100));
-  EXPECT_FALSE(grant(2s).discard) << "no partition could use the room";
-}
-
-TEST_F(Scheduling, APartitionThatOnlyCrawlsMakesRoomForTheOthers) {
-  Scheduler& scheduler = make({.maxBufferedBytes = 40000});
-  add(first, 0, std::string(200, 'a'));
-  ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
-  PendingRecord& pending = scheduler.start();
-  EXPECT_FALSE(scheduler.grantFetch({{first, 20000}}, 1, now).discard);
-  scheduler.succeed(pending);
-  static_cast<void>(scheduler.start());
-  EXPECT_EQ(scheduler.grantFetch({{first, 20000}}, 1, now + 1s).discard, first);
-}
-
 TEST_F(Scheduling, ATimestampFarAheadWaitsNoLongerThanTheDelay) {
   EXPECT_EQ(timeUntilDue(INT64_MAX, 5000, 30s), 30s);
   EXPECT_EQ(timeUntilDue(6000, 5000, 30s), 1s);

@@ -44,6 +44,8 @@ class PollInterruption final : public detail::Interruptible {
 constexpr std::size_t kHalfReadBudget = std::size_t{32} * 1024 * 1024;
 /// The length of a turn while the I/O thread decompresses for its partition.
 constexpr Millis kHelpedTurn{20};
+/// With a FetchBudget, a poll pays for the visits to at most this many partitions in Fetcher::plan().
+constexpr std::size_t kPlannedPerPoll = 8;
 
 enum class EntryStatus : std::uint8_t {
   Readable,
@@ -58,13 +60,6 @@ EntryStatus statusOf(const ConsumerShared& shared, const FetchedPartition& entry
   // A paused partition keeps its records, but a broker's error is handled at once. If OFFSET_OUT_OF_RANGE waited for
   // resume(), its reset to the end would skip the records that were written during the pause.
   return state->paused && !entry.isBrokerError() ? EntryStatus::Paused : EntryStatus::Readable;
-}
-
-/// Returns true if the entry's open batch is too large to wait for its next turn. A thousand partitions could otherwise
-/// each hold a decompressed batch. A single queue has no turn to wait for.
-bool mustFinishBatch(const FetchBuffer& buffer, const FetchedPartition& entry) noexcept {
-  const std::size_t decompressed = entry.memoryInBytes() - entry.sizeInBytes();
-  return buffer.queueCount() > 1 && decompressed * buffer.queueCount() > kHalfReadBudget;
 }
 
 /// Makes one run of the last two, if two entries of a partition have added them. A result lists each partition once.
@@ -92,7 +87,7 @@ struct FetchCollector::Round {
   FetchedPartition* entry = nullptr;  ///< set while its records are being read
   bool finishesBatch = false;         ///< the turn ends with that entry's open batch
   bool hasTakenRewound = false;       ///< the result has records that restoreTaken() had put back
-  bool hasFreed = false;              ///< an entry has left the buffer, which may make room for a fetch
+  bool hasFreed = false;              ///< an entry has left the turns, which may make room for a fetch
 };
 
 FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread,
@@ -101,6 +96,23 @@ FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared&
       shared_(shared),
       link_(link),
       helper_([&thread](net::Task task) { thread.post(std::move(task)); }) {}
+
+void FetchCollector::followBudget() noexcept {
+  hasBudget_ = true;
+  helper_.disable();
+}
+
+void FetchCollector::continueFetching() {
+  // A ParallelConsumer's poll ends whenever a partition is full. A plan for each would take quadratic time.
+  if (hasBudget_) {
+    const MutexLock lock(shared_.mutex);
+    ++deferredPlans_;
+    const bool isDue = deferredPlans_ * kPlannedPerPoll >= shared_.subscriptions.partitions().marked().size();
+    if (!isDue && shared_.fetched.queueCount() > 0) return;
+    deferredPlans_ = 0;
+  }
+  link_.continueFetching();
+}
 
 bool FetchCollector::hasWork(ConsumerShared& shared) {
   for (const FetchBuffer::Queue& queue : shared.fetched) {
@@ -134,7 +146,7 @@ Status FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOp
     Status status;
     while (out.count < round.limit && status && pickEntry(round)) status = takeEntry(round);
     // The fetcher may have stopped because the buffer was full.
-    if (round.hasFreed) link_.continueFetching();
+    if (round.hasFreed) continueFetching();
     KLAMM_CHECK(status || out.partitions.empty());  // the caller would lose the records
     // An interrupted deserializer fails for a good record, which the application might then skip. Report the wakeup
     // instead, or nothing for a stop. The record stays buffered, so if it is really bad, the next poll says so.
@@ -233,6 +245,7 @@ bool FetchCollector::pickEntry(Round& round) {
   if (shared_.lossIsUnreported()) return false;  // report the loss first; the records are stale
   // Count the queues once. A queue that moves to the back must not come up again in this poll.
   if (!std::exchange(round.hasBegun, true)) {
+    if (hasBudget_ && shared_.subscriptions.fetchBudget()->takeHasStale()) shared_.fetched.unparkAll();
     round.queue = shared_.fetched.begin();
     round.queuesLeft = shared_.fetched.queueCount();
   }
@@ -246,7 +259,11 @@ bool FetchCollector::pickEntry(Round& round) {
       case EntryStatus::Paused:
         // The I/O thread decompresses for one entry at a time. The others would get no help until the pause ends.
         entry.abandonWindow();
-        ++round.queue;
+        // A ParallelConsumer may have thousands of paused queues, and polls once or twice for each pause.
+        if (const auto paused = round.queue++; hasBudget_) {
+          shared_.fetched.park(paused);
+          round.hasFreed = true;
+        }
         --round.queuesLeft;
         break;
       case EntryStatus::Readable:
@@ -256,7 +273,7 @@ bool FetchCollector::pickEntry(Round& round) {
         round.entry = &entry;
         // Read only to the end of a large open batch. Opening the next one would let the partition keep its turn again.
         // While the turn is extended anyway, there is no need to stop.
-        round.finishesBatch = mustFinishBatch(shared_.fetched, entry) && !extendsTurn(entry);
+        round.finishesBatch = mustFinishBatch(entry) && !extendsTurn(entry);
         return true;
     }
   }
@@ -312,11 +329,14 @@ Status FetchCollector::takeEntry(Round& round) {
 bool FetchCollector::advancePosition(const FetchedPartition& entry) {
   PartitionState* state = shared_.subscriptions.partitions().edit(entry.source().partition, entry.source().incarnation);
   if (state == nullptr) return false;
+  FetchBudget* const budget = shared_.subscriptions.fetchBudget();
+  if (const auto& batch = entry.openedBatch(); batch && budget != nullptr) budget->onRead(*state, *batch);
   SubscriptionState::onConsumed(*state, entry.position(), entry.epoch());
   if (const auto lag = state->lag(settings_.fetch.readCommitted))
     shared_.metrics.lag.add(static_cast<double>(*lag), shared_.polledAt());
   // An entry occupies its memory until the last record is taken. The fetcher limits itself by this count.
   if (entry.drained()) state->bufferedBytes -= std::min(state->bufferedBytes, entry.sizeInBytes());
+  if (budget != nullptr) budget->recount(*state);
   return true;
 }
 
@@ -333,8 +353,7 @@ void FetchCollector::advanceRound(Round& round, const FetchedPartition& entry) {
   // - its next record is damaged or was rejected. The next poll must report that, and can only while it has no records.
   // - its open batch is too large to keep in memory, or the I/O thread is decompressing for it.
   const bool wasCutShort = isFull && out.partitions.back().count < out.count;
-  const bool keepsTurn =
-      wasCutShort || entry.stopsAtError() || mustFinishBatch(shared_.fetched, entry) || extendsTurn(entry);
+  const bool keepsTurn = wasCutShort || entry.stopsAtError() || mustFinishBatch(entry) || extendsTurn(entry);
 
   // A drained entry is kept for restoreTaken(). If the queue is gone, removeEntry() has ended the turn already.
   const bool hasQueue = !entry.drained() || removeEntry(round, /*keeps=*/true);
@@ -345,6 +364,14 @@ void FetchCollector::advanceRound(Round& round, const FetchedPartition& entry) {
   }
   shared_.fetched.passTurn(round.queue++);
   endTurn(round);
+}
+
+/// Returns true if the entry's open batch is too large to wait for its next turn. A thousand partitions could otherwise
+/// each hold a decompressed batch. A single queue has no turn to wait for.
+bool FetchCollector::mustFinishBatch(const FetchedPartition& entry) const noexcept {
+  const std::size_t decompressed = entry.memoryInBytes() - entry.sizeInBytes();
+  const std::size_t queues = shared_.fetched.queueCount();
+  return queues > 1 && decompressed * queues > (hasBudget_ ? 0 : kHalfReadBudget);
 }
 
 /// The I/O thread decompresses the next batches (a *window*) for one partition at a time. With turns of one poll, a

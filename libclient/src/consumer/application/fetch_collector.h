@@ -30,7 +30,11 @@ class FetchCollector {
   /// Returns false, and changes nothing, if they have to be fetched again.
   [[nodiscard]] bool restoreTaken(const TopicPartition& partition, const OffsetAndMetadata& to);
 
-  void disableDecompressionHelper() noexcept { helper_.disable(); }
+  /// Lets the I/O thread send the fetches that it has held back. With a FetchBudget, that may wait until later polls
+  /// have taken or parked more queues, but never past the last of them.
+  void continueFetching();
+  /// Prepares for a FetchBudget. Decompresses only the batch that is being read, because the budget counts no other.
+  void followBudget() noexcept;
 
  private:
   struct Round;
@@ -42,6 +46,7 @@ class FetchCollector {
   [[nodiscard]] bool advancePosition(const FetchedPartition& entry) KLAMM_REQUIRES(shared_.mutex);
   /// Decides whether the turn and the poll go on. Removes the entry if it is drained.
   void advanceRound(Round& round, const FetchedPartition& entry) KLAMM_REQUIRES(shared_.mutex);
+  [[nodiscard]] bool mustFinishBatch(const FetchedPartition& entry) const noexcept KLAMM_REQUIRES(shared_.mutex);
   [[nodiscard]] bool extendsTurn(const FetchedPartition& entry) noexcept;
   /// Removes the first entry of the round's queue. Returns false, and ends the turn, if it was the last.
   bool removeEntry(Round& round, bool keeps) KLAMM_REQUIRES(shared_.mutex);
@@ -56,6 +61,8 @@ class FetchCollector {
   DecompressionHelper helper_;
   FetchBuffer::Queue drained_;     ///< by the last collect(), for restoreTaken()
   TimePoint turnEndsAt_ = kNever;  ///< see extendsTurn()
+  std::size_t deferredPlans_ = 0;  ///< see continueFetching()
+  bool hasBudget_ = false;
   bool isCollecting_ = false;
 };
 

@@ -5,6 +5,7 @@
 
 #include "consumer/application/parallel_access.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace klamm::consumer {
@@ -35,40 +36,65 @@ BootTime ParallelAccess::sessionRenewedAt() const {
   return shared_.lossIsUnreported() ? BootTime::min() : shared_.sessionRenewedAt;
 }
 
-std::map<TopicPartition, std::int64_t> ParallelAccess::fetchedBytes() const {
-  std::map<TopicPartition, std::int64_t> bytes;
+void ParallelAccess::limitFetches(FetchBudget::Settings settings) {
+  const FetchSettings& fetch = consumer_.settings_.fetch;
+  settings.partitionMaxBytes = std::min(fetch.partitionMaxBytes, fetch.maxBytes);
+  settings.readCommitted = fetch.readCommitted;
+  consumer_.collector_.followBudget();
   const MutexLock lock(shared_.mutex);
-  for (const FetchBuffer::Queue& queue : shared_.fetched) {
-    for (const auto& entry : queue) {
-      const FetchedSource& source = entry->source();
-      // An entry from before a seek or a revocation does not count, because the next poll frees it.
-      if (shared_.subscriptions.partitions().find(source.partition, source.incarnation) != nullptr)
-        bytes[*source.partition] += static_cast<std::int64_t>(entry->memoryInBytes());
+  shared_.subscriptions.limitFetches(settings);
+}
+
+ParallelAccess::BudgetStatus ParallelAccess::setRoom(std::int64_t bytes) {
+  BudgetStatus status;
+  {
+    const MutexLock lock(shared_.mutex);
+    FetchBudget& budget = *shared_.subscriptions.fetchBudget();
+    budget.setRoom(bytes);
+    status.isExceeded = budget.isExceeded();
+    status.hasWaiters = budget.hasWaiters();
+    status.lacksRoom = status.hasWaiters && !budget.canGrant();
+  }
+  if (status.hasWaiters && !status.lacksRoom) consumer_.collector_.continueFetching();
+  return status;
+}
+
+void ParallelAccess::pause(const TopicPartition& partition) {
+  const MutexLock lock(shared_.mutex);
+  PartitionState* state = shared_.subscriptions.partitions().edit(partition);
+  if (state == nullptr) return;
+  // The next poll parks the partition's queue, and then lets the fetcher go on.
+  state->paused = true;
+  shared_.subscriptions.fetchBudget()->update(*state, /*wantsFetch=*/false);
+}
+
+void ParallelAccess::resume(const TopicPartitions& partitions) {
+  if (partitions.empty()) return;
+  {
+    const MutexLock lock(shared_.mutex);
+    for (const TopicPartition& partition : partitions) {
+      PartitionState* state = shared_.subscriptions.partitions().edit(partition);
+      if (state == nullptr) continue;
+      state->paused = false;
+      shared_.fetched.unpark(state->name.get());
     }
+    shared_.fetcherHeld = true;  // the partitions have left their sessions
   }
+  consumer_.collector_.continueFetching();
+}
+
+std::int64_t ParallelAccess::discardFetched(const TopicPartition& partition) {
+  const MutexLock lock(shared_.mutex);
+  PartitionState* state = shared_.subscriptions.partitions().edit(partition);
+  // A partition that is revoked, or is waiting for its position, has no offset to fetch from again.
+  if (state == nullptr || !state->paused || !state->hasPosition()) return 0;
+  const auto bytes = static_cast<std::int64_t>(state->bufferedBytes);
+  // refetch() would also forget a lookup that is under way.
+  if (bytes == 0) return 0;
+  SubscriptionState::refetch(*state);
+  shared_.fetched.erase(state->name.get());
+  shared_.subscriptions.fetchBudget()->recount(*state);
   return bytes;
-}
-
-void ParallelAccess::setFetchLimit(std::int32_t partitionBytes) {
-  consumer_.collector_.disableDecompressionHelper();  // the limit does not cover its memory
-  {
-    const MutexLock lock(shared_.mutex);
-    // The driver needs a wakeup only if a limit of 0 had stopped it. Otherwise its next fetch uses the new limit.
-    if (!shared_.subscriptions.setFetchLimit(partitionBytes)) return;
-  }
-  consumer_.link_.postRun();
-}
-
-void ParallelAccess::discardFetched(const TopicPartition& partition) {
-  {
-    const MutexLock lock(shared_.mutex);
-    PartitionState* state = shared_.subscriptions.partitions().edit(partition);
-    // A partition that is revoked, or is waiting for its position, has no offset to fetch from again.
-    if (state == nullptr || !state->hasPosition()) return;
-    SubscriptionState::refetch(*state);
-    shared_.fetched.erase(state->name.get());
-  }
-  consumer_.link_.postRun();
 }
 
 void ParallelAccess::alwaysResetToEarliest(const std::string& topic) {

@@ -2,7 +2,6 @@
 // What a ParallelConsumer needs from its consumer, beyond the calls that any application has.
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -35,12 +34,22 @@ class ParallelAccess {
   /// Counts as a poll for max.poll.interval.ms. Returns false if the partitions are already lost.
   [[nodiscard]] bool keepMembership(TimePoint now);
 
-  /// Returns the memory of each partition's buffered records.
-  [[nodiscard]] std::map<TopicPartition, std::int64_t> fetchedBytes() const;
-  /// See SubscriptionState::setFetchLimit().
-  void setFetchLimit(std::int32_t partitionBytes);
-  /// Frees a partition's buffered records, which will be fetched again. Unlike a seek, it remembers the topic's id.
-  void discardFetched(const TopicPartition& partition);
+  /// Puts the fetches under a FetchBudget, whose settings for fetches come from the consumer. The decoder of every poll
+  /// must copy its records. The four calls below need this one first.
+  void limitFetches(FetchBudget::Settings settings);
+  struct BudgetStatus {
+    bool isExceeded = false;
+    bool hasWaiters = false;
+    bool lacksRoom = false;  ///< for the first waiter
+  };
+  /// See FetchBudget::setRoom().
+  [[nodiscard]] BudgetStatus setRoom(std::int64_t bytes);
+  /// Unlike the consumer's calls, these take no time for other partitions, and ignore those that are not assigned.
+  void pause(const TopicPartition& partition);
+  void resume(const TopicPartitions& partitions);
+  /// Frees a paused partition's buffered records, which will be fetched again, and returns their size. Unlike a seek,
+  /// it remembers the topic's id.
+  [[nodiscard]] std::int64_t discardFetched(const TopicPartition& partition);
 
   /// Overrides auto.offset.reset for one topic.
   void alwaysResetToEarliest(const std::string& topic);

@@ -2,7 +2,8 @@
 // thread pushes entries and the application's thread removes them, both under ConsumerShared::mutex.
 //
 // - No queue is empty, because poll() reads the front of each without a check.
-// - byName_ has exactly the queues of queues_. Its key is the address of the name that the queue's entries keep alive.
+// - byName_ has exactly the queues of queues_ and parked_. Its key is the address of the name that the queue's entries
+//   keep alive.
 // - Entries and queues move only by splicing, which cannot fail and keeps the iterators of a running poll() valid.
 
 #include "consumer/fetch/fetch_buffer.h"
@@ -15,16 +16,16 @@ namespace klamm::consumer {
 
 FetchBuffer::Iterator FetchBuffer::find(const TopicPartition* name) noexcept {
   const auto found = byName_.find(name);
-  return found == byName_.end() ? end() : found->second;
+  return found == byName_.end() || found->second.isParked ? end() : found->second.queue;
 }
 
 FetchBuffer::Iterator FetchBuffer::findOrAdd(const TopicPartition* name) {
-  if (const auto queue = find(name); queue != end()) return queue;
+  if (const auto found = byName_.find(name); found != byName_.end()) return found->second.queue;
 
   // A failed allocation must not leave an empty queue in the buffer.
   std::list<Queue> added(1);
   const auto queue = added.begin();
-  byName_.emplace(name, queue);
+  byName_.emplace(name, Place{.queue = queue});
   queues_.splice(queues_.end(), added);
   return queue;
 }
@@ -49,7 +50,23 @@ bool FetchBuffer::moveFront(Iterator queue, Queue& to) noexcept {
   return true;
 }
 
+void FetchBuffer::park(Iterator queue) noexcept {
+  byName_.find(queue->front()->source().partition.get())->second.isParked = true;
+  parked_.splice(parked_.end(), queues_, queue);
+}
+
+void FetchBuffer::unpark(const TopicPartition* name) noexcept {
+  const auto found = byName_.find(name);
+  if (found != byName_.end() && std::exchange(found->second.isParked, false))
+    queues_.splice(queues_.end(), parked_, found->second.queue);
+}
+
+void FetchBuffer::unparkAll() noexcept {
+  while (!parked_.empty()) unpark(parked_.front().front()->source().partition.get());
+}
+
 FetchBuffer::Iterator FetchBuffer::restore(const TopicPartition* name, Queue& entries) {
+  unpark(name);
   const auto queue = findOrAdd(name);
   size_ += entries.size();
   queue->splice(queue->begin(), entries);
@@ -60,6 +77,7 @@ FetchBuffer::Iterator FetchBuffer::restore(const TopicPartition* name, Queue& en
 }
 
 void FetchBuffer::erase(const TopicPartition* name) noexcept {
+  unpark(name);
   const auto queue = find(name);
   if (queue == end()) return;
 
@@ -71,6 +89,7 @@ void FetchBuffer::erase(const TopicPartition* name) noexcept {
 void FetchBuffer::clear() noexcept {
   byName_.clear();
   queues_.clear();
+  parked_.clear();
   size_ = 0;
 }
 

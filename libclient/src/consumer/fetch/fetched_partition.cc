@@ -127,9 +127,7 @@ bool FetchedPartition::inspectMessage(BytesView bytes) {
 }
 
 std::size_t FetchedPartition::memoryInBytes() const noexcept {
-  // A compressed or converted batch has a buffer of its own. Any other points into intact_.
-  const bool isCopy = header_.isCompressed() || header_.magic != record::BatchHeader::kMagic;
-  return sizeInBytes() + (inBatch_ && isCopy ? records_.bytes().size() : 0);
+  return sizeInBytes() + (inBatch_ && opened_ ? static_cast<std::size_t>(opened_->decompressed) : 0);
 }
 
 Status FetchedPartition::readError() const {
@@ -169,6 +167,17 @@ void FetchedPartition::advanceTo(std::int64_t offset) noexcept {
   epoch_ = header_.partitionLeaderEpoch >= 0 ? std::optional(header_.partitionLeaderEpoch) : std::nullopt;
 }
 
+void FetchedPartition::openBatch(record::RecordReader records) {
+  records_ = std::move(records);
+  inBatch_ = true;
+  // A compressed or converted batch has a buffer of its own. Any other points into intact_.
+  const bool isCopy = header_.isCompressed() || header_.magic != record::BatchHeader::kMagic;
+  const auto bytes = static_cast<std::int64_t>(records_.bytes().size());
+  opened_ = BatchSizes{.fetched = static_cast<std::int64_t>(header_.sizeInBytes()),
+                       .decompressed = isCopy ? bytes : 0,
+                       .perRecord = bytes / std::max(header_.count, 1)};
+}
+
 void FetchedPartition::closeBatch() {
   // Compaction may have removed the batch's last records. Their offsets must be passed too.
   advanceTo(header_.nextOffset());
@@ -206,9 +215,8 @@ void FetchedPartition::nextMessages() {
 
   header_ = converted->header;
   batches_ = record::BatchReader(rest.slice(header_.sizeInBytes()));
-  records_ = record::RecordReader(header_, std::move(converted->records));
   advanceTo(header_.baseOffset);
-  inBatch_ = true;
+  openBatch(record::RecordReader(header_, std::move(converted->records)));
 }
 
 void FetchedPartition::nextBatch(DecompressionHelper* helper) {
@@ -239,8 +247,7 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
     readError_ = withLimitAdvice(records.error());
     return;
   }
-  records_ = std::move(*records);
-  inBatch_ = true;
+  openBatch(std::move(*records));
 }
 
 detail::RecordRun FetchedPartition::makeRun(const record::RecordReader::Run& scanned, detail::FetchedRecords& out) {
@@ -249,6 +256,8 @@ detail::RecordRun FetchedPartition::makeRun(const record::RecordReader::Run& sca
   const auto& bytes = records_.bytes().owner();
   if (!memory_ || memory_->bytes != bytes)
     memory_ = std::make_shared<const RecordMemory>(RecordMemory{bytes, source_.partition});
+  // A poll would otherwise hold all its decompressed batches beside the copies, which doubles their memory.
+  if (source_.isCopiedOut) out.owners.clear();
   if (out.owners.empty() || out.owners.back() != memory_) out.owners.push_back(memory_);
   detail::RecordRun run = runOf(header_, scanned);
   run.owner = static_cast<std::uint32_t>(out.owners.size() - 1);

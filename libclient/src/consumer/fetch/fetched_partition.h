@@ -16,6 +16,7 @@
 #include "consumer/fetch/decompression_helper.h"
 #include "consumer/fetch/decompression_limit.h"
 #include "consumer/subscription/log_identity.h"
+#include "consumer/subscription/partition_state.h"
 #include "protocol/01_fetch.h"
 #include "record/batch.h"
 
@@ -29,6 +30,7 @@ struct FetchedSource {
   bool checkCrcs = true;
   bool readCommitted = false;
   std::size_t decompressionLimit = kMaxDecompressedBatch;
+  bool isCopiedOut = false;  ///< the decoder copies the records, so a poll need not keep their batches
   /// Aborted transactions in the range (read_committed); any order.
   std::vector<protocol::FetchResponse::AbortedTransaction> aborted = {};
 };
@@ -66,6 +68,8 @@ class FetchedPartition {
   /// Like sizeInBytes(), plus the decompressed records of the open batch.
   [[nodiscard]] std::size_t memoryInBytes() const noexcept;
   [[nodiscard]] std::size_t lastBatchBytes() const noexcept { return lastBatchBytes_; }
+  /// Returns the sizes of the last batch that take() has opened, if any.
+  [[nodiscard]] const std::optional<BatchSizes>& openedBatch() const noexcept { return opened_; }
   /// Returns the offset after the last complete, valid batch. The next Fetch starts there.
   [[nodiscard]] std::int64_t nextFetch() const noexcept { return nextFetch_; }
   /// Returns the last complete, valid batch, if there is one.
@@ -120,6 +124,7 @@ class FetchedPartition {
   [[nodiscard]] bool shouldSkip(const record::RecordBatchView& batch);
   /// Moves the position forwards, and takes the epoch of the current batch.
   void advanceTo(std::int64_t offset) noexcept;
+  void openBatch(record::RecordReader records);
   void closeBatch();
   /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
   [[nodiscard]] bool takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
@@ -141,6 +146,7 @@ class FetchedPartition {
   bool inBatch_ = false;
   record::BatchHeader header_;
   record::RecordReader records_;
+  std::optional<BatchSizes> opened_;
   /// What the application's records point into.
   struct RecordMemory {
     std::shared_ptr<const void> bytes;

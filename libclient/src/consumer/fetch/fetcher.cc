@@ -4,7 +4,7 @@
 // - A partition's incarnation grows when its position jumps, as with a seek. Responses for an older one are dropped.
 // - Its nextFetch is the offset after its buffered records. Records are buffered only if they continue exactly there.
 // - Its fetch limit is max.partition.fetch.bytes, unless FetchGrowth has raised it (grownLimit) out of a budget that
-//   the partitions share. A ParallelConsumer lowers it to fit its free memory (fetchLimit_).
+//   the partitions share. A ParallelConsumer's FetchBudget lowers it for a backlog, or makes that wait.
 // - A broker has at most one request whose response has not been previewed (inFlight). A preview reads the batch
 //   headers of a response that is still arriving, and predicts the next offsets. The next request then leaves early,
 //   and the broker works while we receive. A prediction may be wrong.
@@ -48,12 +48,12 @@ bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMet
 
 std::int32_t Fetcher::limitOf(const PartitionState& state) const noexcept {
   const std::int32_t limit = std::max(state.grownLimit, settings_.partitionMaxBytes);
-  if (!fetchLimit_) return limit;
+  if (state.budget.grantedBytes == 0) return limit;
 
   // The broker cuts off the batch at the limit, and sends it again in the next response. So ask for whole batches, and
   // for at least one.
   const std::int64_t batch = std::max(state.batchBytes, 1);
-  const std::int64_t batches = std::max<std::int64_t>(std::min(*fetchLimit_, limit) / batch, 1);
+  const std::int64_t batches = std::max<std::int64_t>(std::min(state.budget.grantedBytes, limit) / batch, 1);
   return static_cast<std::int32_t>(std::min<std::int64_t>(batches * batch + batch / 8, limit));
 }
 
@@ -156,19 +156,34 @@ bool Fetcher::want(Broker& broker, const PartitionState& state, RequestedPartiti
 /// adaptLimits() sees only marked partitions. So a partition keeps its mark while it uses the growth budget, or has a
 /// backlog that entitles it to a share. The backlog of a paused partition does not count.
 bool Fetcher::mayBeIdle(const PartitionState& state) const noexcept {
-  // Pending work is a lookup, a check, a missing permission, the commit of a reset, or buffered records.
-  return state.hasNoPendingWork() && state.grownLimit <= settings_.partitionMaxBytes &&
-         (state.paused || !isBehind(state));
+  // Pending work is a lookup, a check, a missing permission or the commit of a reset.
+  if (!state.hasNoPendingWork() || state.grownLimit > settings_.partitionMaxBytes) return false;
+  // A ParallelConsumer plans after every few pauses, so thousands of backlogs must not keep their marks. Its
+  // FetchBudget divides the fetches among them, and counts the records of the paused ones.
+  if (budget_ != nullptr) return state.paused || state.bufferedBytes == 0;
+  return state.bufferedBytes == 0 && (state.paused || !isBehind(state));
+}
+
+bool Fetcher::isWithinBudget(PartitionState& state, const std::optional<Route>& route) {
+  // The partitions of a broker that does not respond would end up with all the grants. So they are retried without any.
+  const bool wantsFetch = route && brokers_[route->node].retryAt == TimePoint();
+  budget_->update(state, wantsFetch);
+  if (!route || state.budget.grantedBytes == 0) return state.budget.ticket == 0;
+
+  // A grant covers one response. Fetching ahead of it would pass the waiters.
+  return !budget_->hasWaiters() || predictedOffset(brokers_[route->node], state) == state.nextFetch;
 }
 
 bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
   // A partition that has moved or cannot be fetched leaves its old session, or that broker would keep sending it.
-  const std::optional<Route> route = usableRoute(state, cluster, now);
+  std::optional<Route> route = usableRoute(state, cluster, now);
+  if (budget_ != nullptr && !isWithinBudget(state, route)) route.reset();
   const client::NodeId before = std::exchange(state.sessionNode, route ? route->node : -1);
   if (before >= 0 && before != state.sessionNode) brokers_[before].session.drop(*state.name);
 
   // A fetchable partition without a route waits for a backoff or for metadata, so the next plan must visit it again.
-  if (!route) return !state.fetchable() && mayBeIdle(state);
+  // One that waits for a grant is marked when it gets that.
+  if (!route) return (!state.fetchable() || state.budget.ticket != 0) && mayBeIdle(state);
 
   Broker& broker = brokers_[route->node];
   RequestedPartition requested = requestFor(broker, state, *route);
@@ -178,8 +193,9 @@ bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
   if (broker.inFlight && !wasSent) leavesOutPartitions_ = true;
 
   // Another visit is needed if no request has had this position yet, if a wrong prediction may have to be corrected, or
-  // if the next request must record a first read.
-  const bool isIdle = wasSent && !isPredicted && state.readFrom == state.topicId && mayBeIdle(state);
+  // if the next request must record a first read. A backlog also needs a grant again once its broker has recovered.
+  const bool isRetried = budget_ != nullptr && broker.retryAt != TimePoint();
+  const bool isIdle = wasSent && !isPredicted && !isRetried && state.readFrom == state.topicId && mayBeIdle(state);
   // Nothing marks an idle partition when its follower expires, so markAffected() watches that time.
   if (isIdle && route->fromReplica) replicaExpiry_ = std::min(replicaExpiry_, state.preferredUntil);
   return isIdle;
@@ -207,7 +223,7 @@ bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, Ti
 
 void Fetcher::planCatchUp(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
   const std::optional<Route> route = usableRoute(state, cluster, now);
-  if (!route) return;
+  if (!route || state.budget.ticket != 0) return;
   Broker& broker = brokers_[route->node];
   // This inFlight is an earlier catch-up. shouldCatchUp() looks at the main fetcher's request.
   if (broker.inFlight || !shouldCatchUp(route->node, state, now)) return;
@@ -229,7 +245,7 @@ void Fetcher::checkIdlePartitions(const AssignedPartitions& partitions, const cl
     if (state.sessionNode >= 0) ++inSessions;
     if (state.isMarked) continue;
     KLAMM_CHECK(mayBeIdle(state));
-    KLAMM_CHECK(state.fetchable() == (state.sessionNode >= 0));
+    KLAMM_CHECK((state.fetchable() && state.budget.ticket == 0) == (state.sessionNode >= 0));
     if (state.sessionNode < 0) continue;
 
     // The session must already ask for exactly what planPartition() would ask for.
@@ -257,10 +273,8 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
       partitions.edit(requested.name, requested.incarnation);
   }
 
-  // An idle partition has no grown limit, so a fetch limit above partitionMaxBytes makes no difference to it.
-  FetchInputs current{.clusterVersion = cluster.version, .assignmentVersion = partitions.version()};
-  if (fetchLimit_) current.fetchLimit = std::min(*fetchLimit_, settings_.partitionMaxBytes);
-  // New metadata, a new assignment, a new fetch limit or an expired follower can change the request of any partition.
+  const FetchInputs current{.clusterVersion = cluster.version, .assignmentVersion = partitions.version()};
+  // New metadata, a new assignment or an expired follower can change the request of any partition.
   const bool isUpToDate = inputs_ == current && now < replicaExpiry_;
   // The check visits every partition, so only simulations run it. It precedes the periodic full scan, which would
   // repair a missing mark.
@@ -281,19 +295,24 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
 
 std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
                                             TimePoint now) {
-  fetchLimit_ = subscriptions.fetchLimit();
+  budget_ = subscriptions.fetchBudget();
+  // A ParallelConsumer's records may stay buffered for long. As slices, they would keep the whole response in memory,
+  // with the records of its other partitions.
+  copiesRecords_ = budget_ != nullptr && subscriptions.assignedCount() > 1;
   held_ = false;
   metadataMissing_ = false;
   leavesOutPartitions_ = false;
   retryAt_ = TimePoint::max();
-  // A ParallelConsumer whose buffer is full has stopped all fetching.
-  if (fetchLimit_ == 0) return {};
 
   AssignedPartitions& partitions = subscriptions.partitions();
   std::size_t buffered = 0;
   if (main_ == nullptr) {
     markAffected(subscriptions, cluster, now);
     partitions.unmarkIf([&](PartitionState& state) { return planPartition(state, cluster, now); });
+    if (budget_ != nullptr) {
+      while (PartitionState* granted = budget_->grantNext()) static_cast<void>(planPartition(*granted, cluster, now));
+      held_ = budget_->hasWaiters();
+    }
   } else {
     // The catch-up fetcher chooses its partitions afresh each time. The marks belong to the main fetcher.
     for (auto& [node, broker] : brokers_) broker.session.dropAll();
@@ -325,10 +344,7 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
       // The application's thread asks for another plan when it has taken records.
       held_ = true;
     } else {
-      broker.inFlight = InFlight{.sentAt = now,
-                                 .awaitedSince = now,
-                                 .partitionCount = broker.session.wantedCount(),
-                                 .firstReads = std::move(firstReads)};
+      broker.inFlight = InFlight{.sentAt = now, .awaitedSince = now, .firstReads = std::move(firstReads)};
       // A partition in its backoff is left out. A full long poll would prolong that backoff to fetch.max.wait.ms.
       const Duration maxWait = awaitsBackoff ? std::min(settings_.maxWait, settings_.retryBackoff) : settings_.maxWait;
       requests.push_back(makeRequest(node, broker.session, maxWait));
@@ -360,7 +376,7 @@ Fetcher::Request Fetcher::makeRequest(client::NodeId node, FetchSession& session
 // ---- responses ------------------------------------------------------------------------------------------------------
 
 Fetcher::PartitionResult Fetcher::validatePartition(const RequestedPartition& requested,
-                                                    protocol::FetchResponse::PartitionData& data, bool copies) const {
+                                                    protocol::FetchResponse::PartitionData& data) const {
   PartitionResult result;
   result.name = requested.name;
   result.incarnation = requested.incarnation;
@@ -381,9 +397,10 @@ Fetcher::PartitionResult Fetcher::validatePartition(const RequestedPartition& re
                        .checkCrcs = settings_.checkCrcs,
                        .readCommitted = settings_.readCommitted,
                        .decompressionLimit = settings_.decompressionLimit,
+                       .isCopiedOut = budget_ != nullptr,
                        .aborted = {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
-  if (copies) records = Buffer::copyOf(records.view());
+  if (copiesRecords_) records = Buffer::copyOf(records.view());
   result.records = FetchedPartition::fromRecords(std::move(source), std::move(records));
   return result;
 }
@@ -432,10 +449,6 @@ FetchTiming Fetcher::measure(Broker& broker, const InFlight& request, TimePoint 
 
 void Fetcher::validatePartitions(protocol::FetchResponse& response, const InFlight& request, bool wasPreviewed,
                                  const FetchSession& session, ValidatedResponse& result) const {
-  // With a ParallelConsumer's limit, records may stay buffered for long. As slices, they would keep the whole response
-  // in memory, with the records of its other partitions.
-  const bool copies = fetchLimit_ && request.partitionCount > 1;
-
   auto previewed = request.previewed.begin();
   for (auto& topic : response.responses) {
     if (result.partitions.empty()) result.partitions.reserve(topic.partitions.size());
@@ -462,7 +475,7 @@ void Fetcher::validatePartitions(protocol::FetchResponse& response, const InFlig
                                 .topicId = topic.topicId});
       }
       if (data.records) result.bytes += data.records->size();
-      result.partitions.push_back(validatePartition(*requested, data, copies));
+      result.partitions.push_back(validatePartition(*requested, data));
     }
   }
 }
@@ -534,6 +547,8 @@ void Fetcher::applyLostResponse(const ValidatedResponse& result, AssignedPartiti
   for (const auto& [name, state] : partitions) {
     // Fall back from an unresponsive follower to the leader.
     if (state.preferredReplica == result.lostNode) partitions.mark(state).preferredReplica = -1;
+    // The partition gives up its grant; see isWithinBudget().
+    if (state.budget.grantedBytes > 0 && state.sessionNode == result.lostNode) partitions.mark(state);
     // Large responses may be the cause, above all of a timeout. A retry of the same size could fail for ever.
     if (state.grownLimit > 0) partitions.mark(state).grownLimit = result.timedOut ? 0 : state.grownLimit / 2;
   }

@@ -77,7 +77,7 @@ class Fetcher {
   /// Returns when the next backoff expires.
   [[nodiscard]] TimePoint retryAt() const noexcept { return retryAt_; }
   /// Returns when plan() will visit all partitions again, so that a change without a mark cannot stall a partition.
-  [[nodiscard]] TimePoint nextFullScan() const noexcept { return fetchLimit_ == 0 ? TimePoint::max() : nextFullScan_; }
+  [[nodiscard]] TimePoint nextFullScan() const noexcept { return nextFullScan_; }
   static constexpr Duration kFullScanInterval = std::chrono::seconds(10);
 
   /// The requested partitions whose position is not tied to a topic id yet, with their incarnations.
@@ -131,7 +131,6 @@ class Fetcher {
     TimePoint sentAt = {};
     TimePoint awaitedSince = {};  ///< when it was sent, or when the previous response ended if that was later
     std::optional<TimePoint> firstBytesAt = {};
-    std::size_t partitionCount = 0;
     FirstReads firstReads = {};
     /// The partitions in response order, once the response has begun. The session may have others by its end.
     std::vector<RequestedPartition> previewed = {};
@@ -141,7 +140,7 @@ class Fetcher {
     FetchSession session = {};
     std::optional<InFlight> inFlight = {};  ///< the session's last request
     std::optional<InFlight> arriving = {};  ///< partially received; it precedes inFlight
-    TimePoint retryAt = {};
+    TimePoint retryAt = {};                 ///< set from a failure until the next response
     RoundTripEstimate roundTrip = {};
     // Collected by plan().
     bool held = false;
@@ -160,7 +159,6 @@ class Fetcher {
   struct FetchInputs {
     std::uint64_t clusterVersion = 0;
     std::uint64_t assignmentVersion = 0;
-    std::optional<std::int32_t> fetchLimit = {};
     friend bool operator==(const FetchInputs&, const FetchInputs&) = default;
   };
   using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
@@ -175,6 +173,8 @@ class Fetcher {
   /// Returns the route if the partition can be fetched now.
   [[nodiscard]] std::optional<Route> usableRoute(PartitionState& state, const client::ClusterSnapshot& cluster,
                                                  TimePoint now);
+  /// Updates the partition in the FetchBudget. Returns false if the next request must leave it out.
+  [[nodiscard]] bool isWithinBudget(PartitionState& state, const std::optional<Route>& route);
   /// Updates the partition in the sessions. Returns true if it is idle.
   [[nodiscard]] bool planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now);
   void planCatchUp(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now);
@@ -199,7 +199,7 @@ class Fetcher {
   void validatePartitions(protocol::FetchResponse& response, const InFlight& request, bool wasPreviewed,
                           const FetchSession& session, ValidatedResponse& result) const;
   [[nodiscard]] PartitionResult validatePartition(const RequestedPartition& requested,
-                                                  protocol::FetchResponse::PartitionData& data, bool copies) const;
+                                                  protocol::FetchResponse::PartitionData& data) const;
   [[nodiscard]] bool applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer,
                                 TimePoint now) const;
   void queueError(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const;
@@ -211,7 +211,8 @@ class Fetcher {
   std::optional<FetchInputs> inputs_;           ///< at the last full scan
   TimePoint replicaExpiry_ = TimePoint::max();  ///< no idle partition's preferred replica expires earlier
   TimePoint nextFullScan_ = TimePoint::max();
-  std::optional<std::int32_t> fetchLimit_;  ///< SubscriptionState::fetchLimit() at the last plan()
+  FetchBudget* budget_ = nullptr;  ///< SubscriptionState::fetchBudget() at the last plan()
+  bool copiesRecords_ = false;
   bool held_ = false;
   bool metadataMissing_ = false;
   bool leavesOutPartitions_ = false;

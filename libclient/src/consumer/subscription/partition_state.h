@@ -39,6 +39,22 @@ struct SavedPosition {
   Position position = {};
 };
 
+/// The sizes of a batch that has been read, in bytes. Threading: value type.
+struct BatchSizes {
+  std::int64_t fetched = 0;
+  std::int64_t decompressed = 0;  ///< 0 if the records are read in place
+  std::int64_t perRecord = 0;
+};
+
+/// What a FetchBudget knows about a partition. Threading: value type.
+struct BudgetAccount {
+  std::optional<BatchSizes> batch = {};  ///< the last one that was read
+  std::uint64_t ticket = 0;              ///< its place among the waiters, or 0
+  std::int64_t grantedAt = -1;           ///< the offset to fetch
+  std::int32_t grantedBytes = 0;         ///< 0 without a grant
+  std::int64_t charge = 0;
+};
+
 /// One assigned partition.
 ///
 ///     position:   the next offset for the application          ( <= nextFetch )
@@ -87,6 +103,7 @@ struct PartitionState {
   std::int32_t batchBytes = 0;  ///< the size of the last batch that was fetched
   std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
   TimePoint adaptedAt = {};     ///< when a response last decided grownLimit
+  BudgetAccount budget = {};
   ResetPolicy resetTo = {};
   /// The end of the log, for a reset that needs it besides another offset; see needsEndFirst() in positions.cc.
   std::optional<std::int64_t> endAtReset = {};
@@ -132,10 +149,10 @@ struct PartitionState {
     return phase == wanted && permission != FetchPermission::None && !isLookingUp && !awaitsTopicCheck &&
            retryAt <= now;
   }
-  /// Returns true if the partition needs no lookup, permission or commit, and has nothing buffered.
+  /// Returns true if the partition needs no lookup, permission or commit.
   [[nodiscard]] bool hasNoPendingWork() const noexcept {
     return phase == Phase::Fetching && permission == FetchPermission::Records && !isHeld && !awaitsTopicCheck &&
-           awaitedEpoch < 0 && bufferedBytes == 0;
+           awaitedEpoch < 0;
   }
   /// Records that the position belongs to the topic's current id.
   void tieToTopic();

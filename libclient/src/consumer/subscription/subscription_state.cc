@@ -490,6 +490,7 @@ void SubscriptionState::holdResets(bool holds) {
     // The next poll then renews the permission, which makes the driver start the fetch.
     if (!holds && state.isHeld) suspend(state);
     state.isHeld = holds;
+    mayHaveHeld_ = true;
   }
 }
 
@@ -497,10 +498,12 @@ void SubscriptionState::noteReset(PartitionState& state, bool holds) noexcept {
   state.wasReset = true;
   state.isHeld = holds || holdsResets_;
   hasNewHold_ = holdsResets_;
+  mayHaveHeld_ = true;
 }
 
 OffsetMap SubscriptionState::heldResets() const {
   OffsetMap result;
+  if (!mayHaveHeld_) return result;
   for (const PartitionState* state : partitions_.marked()) {
     // Another reset may be pending, or a topic check. The old position must not be committed then.
     if (state->isHeld && state->hasPosition() && !state->awaitsTopicCheck)
@@ -519,6 +522,7 @@ void SubscriptionState::releaseResets(const OffsetMap& committed) noexcept {
     state.isHeld = false;
     suspend(state);  // so that the next poll starts its fetch
   }
+  if (mayHaveHeld_) mayHaveHeld_ = std::ranges::any_of(partitions_.marked(), &PartitionState::isHeld);
 }
 
 OffsetMap SubscriptionState::allConsumed() const {

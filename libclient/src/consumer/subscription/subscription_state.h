@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "consumer/subscription/assigned_partitions.h"
+#include "consumer/subscription/fetch_budget.h"
 #include "consumer/subscription/initial_partitions.h"
 #include "consumer/subscription/partition_state.h"
 #include "consumer/subscription/reset_policy.h"
@@ -146,15 +147,10 @@ class SubscriptionState {
   /// Lets the held partitions continue if these are still their positions.
   void releaseResets(const OffsetMap& committed) noexcept;
 
-  /// Limits the bytes of each partition in the next fetches, or to one batch if that is larger. 0 stops fetching.
-  /// Returns true if fetching starts again.
-  bool setFetchLimit(std::int32_t bytes) noexcept {
-    const bool wasStopped = fetchLimit_ == 0;
-    fetchLimit_ = bytes;
-    return wasStopped && bytes > 0;
-  }
-  /// Returns nothing until setFetchLimit() is called.
-  [[nodiscard]] std::optional<std::int32_t> fetchLimit() const noexcept { return fetchLimit_; }
+  /// Puts the fetches under a FetchBudget. Call it before any partition is assigned.
+  void limitFetches(const FetchBudget::Settings& settings) noexcept { fetchBudget_.emplace(settings, partitions_); }
+  /// Returns null unless the consumer belongs to a ParallelConsumer.
+  [[nodiscard]] FetchBudget* fetchBudget() noexcept { return fetchBudget_ ? &*fetchBudget_ : nullptr; }
 
   /// Returns the positions to commit.
   [[nodiscard]] OffsetMap allConsumed() const;
@@ -182,8 +178,9 @@ class SubscriptionState {
   ResetPolicy defaultReset_;
   std::set<std::string> resetToEarliest_;
   InitialPartitions initialPartitions_;
-  std::optional<std::int32_t> fetchLimit_;
+  std::optional<FetchBudget> fetchBudget_;
   bool holdsResets_ = false;
+  bool mayHaveHeld_ = false;  ///< saves heldResets() a visit to the marked partitions
   bool hasNewHold_ = false;
   bool isNew_ = false;
   bool awaitsPoll_ = false;
