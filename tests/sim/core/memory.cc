@@ -1,5 +1,13 @@
 #include "sim/core/memory.h"
 
+#ifdef __APPLE__
+#include <malloc/malloc.h>
+#define malloc_usable_size malloc_size
+#else
+#include <malloc.h>
+#endif
+
+#include <algorithm>
 #include <cstddef>
 #include <cstdlib>
 #include <new>
@@ -29,13 +37,22 @@ class SmallBlocks {
   }
   /// Returns false for a block that take() did not hand out.
   bool giveBack(void* block) noexcept {
-    const auto size = (reinterpret_cast<std::uintptr_t>(block) - reinterpret_cast<std::uintptr_t>(regions_)) / kRegion;
+    const std::size_t size = regionOf(block);
     if (size >= kSizes) return false;
     free_[size] = ::new (block) FreeBlock{free_[size]};
     return true;
   }
+  /// Also accepts a block from malloc().
+  std::int64_t bytesOf(void* block) const noexcept {
+    const std::size_t size = regionOf(block);
+    return static_cast<std::int64_t>(size < kSizes ? (size + 1) * kStep : malloc_usable_size(block));
+  }
 
  private:
+  std::size_t regionOf(void* block) const noexcept {
+    return (reinterpret_cast<std::uintptr_t>(block) - reinterpret_cast<std::uintptr_t>(regions_)) / kRegion;
+  }
+
   static constexpr std::size_t kStep = alignof(std::max_align_t);
   static constexpr std::size_t kSizes = 64;
   static constexpr std::size_t kRegion = std::size_t{2} << 20;
@@ -48,11 +65,18 @@ class SmallBlocks {
 };
 
 SmallBlocks smallBlocks;  // zeroed before any constructor runs
+klamm::sim::MemoryWatch* watch = nullptr;
 
 void* tryAllocate(std::size_t bytes) noexcept {
   if (klamm::sim::Memory::fails()) return nullptr;
   void* memory = kIsSanitized ? nullptr : smallBlocks.take(bytes);
-  return memory != nullptr ? memory : std::malloc(bytes == 0 ? 1 : bytes);
+  if (memory == nullptr) memory = std::malloc(bytes == 0 ? 1 : bytes);
+  if (watch != nullptr && memory != nullptr) {
+    ++watch->allocations;
+    watch->held += smallBlocks.bytesOf(memory);
+    watch->peak = std::max(watch->peak, watch->held);
+  }
+  return memory;
 }
 
 void* allocate(std::size_t bytes) {
@@ -62,6 +86,7 @@ void* allocate(std::size_t bytes) {
 }
 
 void release(void* memory) noexcept {
+  if (watch != nullptr && memory != nullptr) watch->held -= smallBlocks.bytesOf(memory);
   if (!smallBlocks.giveBack(memory)) std::free(memory);
 }
 
@@ -72,6 +97,9 @@ void klamm::sim::Memory::failAfter(std::uint32_t others) noexcept {
   others_ = others;
   isArmed_ = true;
 }
+
+klamm::sim::MemoryWatch::MemoryWatch() noexcept { watch = this; }
+klamm::sim::MemoryWatch::~MemoryWatch() { watch = nullptr; }
 
 void* operator new(std::size_t bytes) { return allocate(bytes); }
 void* operator new[](std::size_t bytes) { return allocate(bytes); }

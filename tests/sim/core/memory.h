@@ -1,5 +1,5 @@
 #pragma once
-// Injects an allocation failure into a single call on one thread.
+// Injects an allocation failure into a single call on one thread, and measures allocations.
 
 #include <cstdint>
 
@@ -39,6 +39,19 @@ class Memory {
  private:
   static inline constinit bool isArmed_ = false;
   static inline constinit std::uint32_t others_ = 0;
+};
+
+/// Measures the program's use of operator new during its lifetime. Threading: only the simulation's thread, and one
+/// instance at a time.
+struct MemoryWatch {
+  MemoryWatch() noexcept;
+  ~MemoryWatch();
+  MemoryWatch(const MemoryWatch&) = delete;
+  MemoryWatch& operator=(const MemoryWatch&) = delete;
+
+  std::int64_t allocations = 0;
+  std::int64_t held = 0;  ///< the growth in bytes, including the allocator's rounding
+  std::int64_t peak = 0;
 };
 
 }  // namespace klamm::sim
