@@ -45,10 +45,6 @@ struct Assignment {
   };
   std::optional<ResumeThreshold> paused = {};
 
-  /// How many records had finished at `progressAt`, when grantFetch() last saw enough progress.
-  std::int64_t finished = -1;
-  TimePoint progressAt = {};
-
   std::int64_t nextOffset = -1;
   std::int64_t nextSequence = 0;
   std::int64_t sentSequence = 0;  ///< of the last commit that was started
