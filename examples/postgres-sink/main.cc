@@ -37,16 +37,18 @@ int main(int argc, char** argv) try {
   std::signal(SIGTERM, stopSink);
   std::signal(SIGINT, stopSink);
 
-  sink.runBatches({words[2]}, {.maxRecords = 1000}, [&](std::span<const Sink::Record> records, klamm::Attempt& attempt) {
-    thread_local OrdersTable orders(words[3]);
-    Rows rows;
-    for (const Sink::Record& record : records) rows.add(record.partition, record.offset, record.key, record.value);
-    try {
-      orders.insert(rows);  // if the database is down, this throws, and Klamm waits for it
-    } catch (const BadRow& error) {
-      attempt.reject(error.what());  // Klamm halves the batch until it has found that row
-    }
-  });
+  sink.runBatches({words[2]}, {.maxRecords = 1000},
+                  [&](std::span<const Sink::Record> records, klamm::Attempt& attempt) {
+                    thread_local OrdersTable orders(words[3]);
+                    Rows rows;
+                    for (const Sink::Record& record : records)
+                      rows.add(record.partition, record.offset, record.key, record.value);
+                    try {
+                      orders.insert(rows);  // if the database is down, this throws, and Klamm waits for it
+                    } catch (const BadRow& error) {
+                      attempt.reject(error.what());  // Klamm halves the batch until it has found that row
+                    }
+                  });
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;

@@ -129,7 +129,9 @@ def consume_batches(kafka: Cluster, count: int) -> None:
 def batches(rounds: int, count: int) -> Iterator[Row]:
     with orders(count) as kafka:
         loops = [handle_batches, poll_batches, consume_batches]
-        handled, polled, theirs = in_turns(rounds, loops, lambda loop: cpu_per_record(lambda: loop(kafka, count), count))
+        handled, polled, theirs = in_turns(
+            rounds, loops, lambda loop: cpu_per_record(lambda: loop(kafka, count), count)
+        )
     yield cost_row("`run_batches()`, Python: CPU per record (ns)", [handled, theirs])
     yield cost_row("`poll(count=1000)`, Python: CPU per record (ns)", [polled, theirs])
 
@@ -152,7 +154,12 @@ def outage(_rounds: int, count: int) -> Iterator[Row]:
         consumer.run(["orders"], handle)
         dead = len(kafka.values("dead"))
     assert dead + calls[True] == records, calls
-    yield [f"an outage of {seconds} s: dead letters of {records:,} records", str(dead), "", f"none: {verdict(not dead)}"]
+    yield [
+        f"an outage of {seconds} s: dead letters of {records:,} records",
+        str(dead),
+        "",
+        f"none: {verdict(not dead)}",
+    ]
     yield ["the same: failed calls", str(calls[False]), "", ""]
     yield ["the same: seconds from its end to the last record", number(last[0] - end), "", ""]
 

@@ -16,7 +16,7 @@ import klamm.testing
 from klammtest.postgres import postgres
 from klammtest.run import BIN, ROOT
 
-CUSTOMERS = [*(f"customer {number}" for number in range(18)), "O'Hara, \"{NULL}\" \\", "Müller"]
+CUSTOMERS = [*(f"customer {number}" for number in range(18)), 'O\'Hara, "{NULL}" \\', "Müller"]
 OUTAGE = 60  # seconds
 
 

@@ -58,8 +58,8 @@ KLAMM_API void klamm_parallel_consumer_free(klamm_parallel_consumer_t* consumer)
 KLAMM_API int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const char* const* topics,
                                                 size_t count, klamm_queue_t* queue, klamm_done_fn done, void* user,
                                                 klamm_error_t** error);
-/* Like klamm_parallel_consumer_start(), but each attempt has up to `max_records` records, which wait up to `max_wait_ms`
- * for more. A batch that keeps failing, or is rejected, is halved until its bad records are found. */
+/* Like klamm_parallel_consumer_start(), but each attempt has up to `max_records` records, which wait up to
+ * `max_wait_ms` for more. A batch that keeps failing, or is rejected, is halved until its bad records are found. */
 KLAMM_API int32_t klamm_parallel_consumer_start_batches(klamm_parallel_consumer_t* consumer, const char* const* topics,
                                                         size_t count, int32_t max_records, int64_t max_wait_ms,
                                                         klamm_queue_t* queue, klamm_done_fn done, void* user,
@@ -76,6 +76,9 @@ KLAMM_API int32_t klamm_parallel_consumer_failed_record(klamm_parallel_consumer_
 /* Gets the group "parallel-consumer-metrics", followed by the metrics of the inner consumer and producer. */
 KLAMM_API int32_t klamm_parallel_consumer_metrics(klamm_parallel_consumer_t* consumer, klamm_metrics_t** metrics,
                                                   klamm_error_t** error);
+/* Works like klamm_consumer_health(). An outage of the attempts is a problem too, and so is one that hangs. */
+KLAMM_API int32_t klamm_parallel_consumer_health(klamm_parallel_consumer_t* consumer, klamm_health_t** health,
+                                                 klamm_error_t** error);
 
 /* Gets a descriptor that becomes readable when there is an attempt to take. It stays so until a take finds none, so an
  * edge-triggered loop must take them all. Do not read or close it. */

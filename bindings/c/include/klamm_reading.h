@@ -66,6 +66,8 @@ KLAMM_API int32_t klamm_table_size(klamm_table_t* table, size_t* size, klamm_err
 
 /* Gets the metrics of the table's consumer. */
 KLAMM_API int32_t klamm_table_metrics(klamm_table_t* table, klamm_metrics_t** metrics, klamm_error_t** error);
+/* Gets a snapshot of whether reads work and the table follows its topic, like klamm_consumer_health(). */
+KLAMM_API int32_t klamm_table_health(klamm_table_t* table, klamm_health_t** health, klamm_error_t** error);
 
 #ifdef __cplusplus
 }

@@ -5,8 +5,10 @@
 
 #include "admin.h"
 #include "consumer.h"
+#include "parallel.h"
 #include "producer.h"
 #include "share_consumer.h"
+#include "table.h"
 
 using namespace klamm;
 
@@ -33,6 +35,15 @@ int32_t klamm_consumer_health(klamm_consumer_t* consumer, klamm_health_t** healt
 
 int32_t klamm_share_consumer_health(klamm_share_consumer_t* consumer, klamm_health_t** health, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] { return c::outputHealth(consumer->backend->health(), health); });
+}
+
+int32_t klamm_parallel_consumer_health(klamm_parallel_consumer_t* consumer, klamm_health_t** health,
+                                       klamm_error_t** error) {
+  return c::guarded(consumer, error, [&] { return c::outputHealth(consumer->backend->health(), health); });
+}
+
+int32_t klamm_table_health(klamm_table_t* table, klamm_health_t** health, klamm_error_t** error) {
+  return c::guarded(table, error, [&] { return c::outputHealth(table->backend->health(), health); });
 }
 
 int32_t klamm_admin_health(klamm_admin_t* admin, klamm_health_t** health, klamm_error_t** error) {

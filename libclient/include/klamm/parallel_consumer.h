@@ -9,6 +9,7 @@
 #include <klamm/detail/owned.h>
 #include <klamm/detail/parallel_backend.h>
 #include <klamm/detail/record_decoding.h>
+#include <klamm/health.h>
 #include <klamm/parallel_options.h>
 #include <klamm/timeout.h>
 
@@ -100,6 +101,10 @@ class ParallelConsumer {
   /// or dead-letter topics. The lag does not include records-buffered.
   [[nodiscard]] Metrics metrics() const { return backend_->metrics(); }
 
+  /// Says whether the consumer can do its work, like Consumer::health(). An outage of the handlers is a problem too,
+  /// and so is a handler that has held back its partition for a minute. pause() is none. Never blocks.
+  [[nodiscard]] Health health() const { return backend_->health(); }
+
  private:
   using Raw = detail::ParallelBackend::Record;
 
@@ -172,8 +177,8 @@ void ParallelConsumer<K, V>::runBatches(const std::vector<std::string>& topics, 
 
 template <class K, class V>
 template <class Argument, class Convert, class Handler>
-void ParallelConsumer<K, V>::runWith(const std::vector<std::string>& topics, BatchLimits limits,
-                                     const Convert& convert, const Handler& handler, std::stop_token stop) {
+void ParallelConsumer<K, V>::runWith(const std::vector<std::string>& topics, BatchLimits limits, const Convert& convert,
+                                     const Handler& handler, std::stop_token stop) {
   const auto handle = [&](std::span<const Raw> raws, Attempt& attempt) {
     const auto converted = convert(raws, attempt);
     if constexpr (std::is_invocable_v<const Handler&, Argument, Attempt&>)

@@ -9,6 +9,7 @@
 #include <klamm/detail/table_backend.h>
 #include <klamm/exceptions.h>
 #include <klamm/header_list.h>
+#include <klamm/health.h>
 #include <klamm/metrics.h>
 #include <klamm/serializer.h>
 #include <klamm/timeout.h>
@@ -87,6 +88,8 @@ class Table {
 
   /// Returns the metrics of the table's consumer.
   [[nodiscard]] Metrics metrics() const { return valueOrThrow(backend_->metrics()); }
+  /// Says whether reads work and the table follows its topic, like Consumer::health(). Never blocks.
+  [[nodiscard]] Health health() const { return backend_->health(); }
   /// Stops following, ends the waits and frees the records. Waits for no broker. The destructor calls it.
   void close() {
     if (backend_) backend_->close();

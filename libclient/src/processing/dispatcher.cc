@@ -189,7 +189,8 @@ bool Dispatcher::report(Batch& batch, const Outcome& outcome, const std::excepti
     if (next == FailureAction::GiveUp && outcome.verdict == detail::Verdict::Blocked)
       abortLocked(cause);
     else if (next == FailureAction::GiveUp)
-      abortLocked(processingException(first, failure + "; set a dead-letter topic to continue past such records", cause));
+      abortLocked(
+          processingException(first, failure + "; set a dead-letter topic to continue past such records", cause));
     wakeThreads();
 
     // Only retries are logged here, and a consumer that is stopping starts none. onForwarded() logs the dead letters.

@@ -105,9 +105,7 @@ void Outage::forget(Failures& failures) noexcept {
   if (failing_ == 0) isOn_ = false;
 }
 
-std::optional<TimePoint> Outage::since() const noexcept {
-  return isOn_ ? std::optional(failingSince_) : std::nullopt;
-}
+std::optional<TimePoint> Outage::since() const noexcept { return isOn_ ? std::optional(failingSince_) : std::nullopt; }
 
 void Outage::startProbe(TimePoint now) noexcept { nextProbe_ = now + kProbeTimeout; }
 

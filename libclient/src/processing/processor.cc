@@ -24,6 +24,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/health_board.h"
 #include "base/process.h"
 #include "client/config/config_table.h"
 #include "consumer/common/scope_exit.h"
@@ -48,6 +49,14 @@ Millis millisUntil(TimePoint deadline, TimePoint now) noexcept {
   return std::chrono::ceil<Millis>(std::clamp<Duration>(deadline - now, {}, std::chrono::hours(1)));
 }
 
+constexpr std::string_view kNoSession =
+    "no handler starts until the group's coordinator confirms that the session has not expired";
+
+Log withHealthBoard(Log log) {
+  log.setHealthBoard(std::make_shared<HealthBoard>());
+  return log;
+}
+
 Error forkedChildError() {
   return {ErrorCode::IllegalState, "cannot use this parallel consumer in a forked child: create a new one there"};
 }
@@ -58,7 +67,7 @@ Processor::Processor(Settings settings, std::unique_ptr<consumer::NetworkConsume
                      std::unique_ptr<detail::ProducerBackend> producer)
     : settings_(std::move(settings)),
       consumer_(std::move(consumer)),
-      log_(client::logOf(settings_.consumer, access_.clientId())),
+      log_(withHealthBoard(client::logOf(settings_.consumer, access_.clientId()))),
       producer_(std::move(producer)),
       dispatcher_(std::make_shared<Dispatcher>(settings_.options, clock_, log_, [this] { wake(); })),
       timeToLeave_(consumer::timeToLeave(access_.groupSettings(), {.timeout = kFinalCommitTimeout})) {}
@@ -206,8 +215,11 @@ TimePoint Processor::followSession(TimePoint now) {
   const bool hadSession = hasSession_;
   hasSession_ = bootTime < end;
   // Warn once for each outage, and only if it holds up a partition. A member that is joining has no session either.
-  if (hadSession && !hasSession_ && !assigned().empty())
-    log_.warn("no handler starts until the group's coordinator confirms that the session has not expired");
+  if (hadSession && !hasSession_ && !assigned().empty()) {
+    log_.warn("{}", kNoSession);
+    reportLastingProblem(log_, &hasSession_, kNoSession);
+  }
+  if (!hadSession && hasSession_) clearProblem(log_, &hasSession_);
 
   // A heartbeat that renews the session does not wake the poll. Look again before the limit stops the handlers, and
   // often once it has.
@@ -411,6 +423,14 @@ void Processor::finish() {
   }
   if (!status)
     log_.warn("some finished records will be handled again, because a commit failed: {}", status.error().message());
+}
+
+Health Processor::health() const {
+  // Also covers a run that has ended, and a forked child.
+  if (Health health = consumer_->health(); !health.isHealthy()) return health;
+  if (Health health = producer_ ? producer_->health() : Health(); !health.isHealthy()) return health;
+  if (Health health = healthOf(log_); !health.isHealthy()) return health;
+  return {.problem = dispatcher_->describeOutage()};
 }
 
 Metrics Processor::metrics() const {

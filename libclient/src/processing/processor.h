@@ -25,7 +25,8 @@
 
 namespace klamm::processing {
 
-/// Threading: any thread may call stop(), setPaused(), metrics() and take(). Everything else belongs to the thread in run().
+/// Threading: any thread may call stop(), setPaused(), metrics(), health() and take(). Everything else belongs to the
+/// thread in run().
 class Processor final : public detail::ParallelBackend, private RebalanceListener {
  public:
   /// `producer` is null if there are no retry or dead-letter topics.
@@ -38,6 +39,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   void stop(std::optional<Millis> timeout) noexcept override;
   void setPaused(bool isPaused) override;
   Metrics metrics() const override;
+  Health health() const override;
   std::unique_ptr<detail::TakenAttempt> take() override;
   int readyDescriptor() override { return dispatcher_->readyDescriptor(); }
 

@@ -24,13 +24,13 @@
 namespace klamm::processing {
 namespace {
 
-
 /// These bound the memory for error messages, and for the producer's copies with their error headers.
 constexpr std::size_t kMaxFailed = 1000;
 constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
 
 bool hasDrainingRecord(const Batch& batch) noexcept {
-  return std::ranges::any_of(batch.records, [](const PendingRecord* pending) { return pending->assignment->isDraining; });
+  return std::ranges::any_of(batch.records,
+                             [](const PendingRecord* pending) { return pending->assignment->isDraining; });
 }
 
 void uncountAttempt(const Batch& batch) noexcept {
@@ -275,7 +275,8 @@ void Scheduler::finish(PendingRecord& pending, std::int64_t& total) {
 
 bool Scheduler::canStart() {
   // If handlers fail faster than the forwarder sends, they must wait, or the error messages in `failed_` would pile up.
-  if (isSuspended_ || std::ssize(queue_.running()) >= options_.concurrency || failed_.size() >= kMaxFailed) return false;
+  if (isSuspended_ || std::ssize(queue_.running()) >= options_.concurrency || failed_.size() >= kMaxFailed)
+    return false;
   if (outage_.isOn()) return outage_.nextProbe() <= queue_.now() && queue_.hasProbe();
   return queue_.hasBatch();
 }
@@ -351,8 +352,8 @@ Scheduler::FailureAction Scheduler::fail(Batch& batch, const Outcome& outcome, T
     return FailureAction::Retry;
   }
 
-  // Blocked means a schema mismatch or a denial by the registry, so the records may be good and must not move. No commit
-  // passes them, and the run ends.
+  // Blocked means a schema mismatch or a denial by the registry, so the records may be good and must not move. No
+  // commit passes them, and the run ends.
   if (outcome.verdict == detail::Verdict::Blocked) {
     runAgain(batch, TimePoint::max());
     return FailureAction::GiveUp;

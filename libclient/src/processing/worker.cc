@@ -100,8 +100,7 @@ class DeferredResult final : public detail::DeferredState {
 /// Threading: the worker's thread.
 class HandlerCall final : public Attempt {
  public:
-  HandlerCall(const std::shared_ptr<Dispatcher>& dispatcher, Batch& batch)
-      : dispatcher_(dispatcher), work_(batch) {}
+  HandlerCall(const std::shared_ptr<Dispatcher>& dispatcher, Batch& batch) : dispatcher_(dispatcher), work_(batch) {}
 
   int number() const noexcept override { return work_.number; }
   std::stop_token stopToken() const noexcept override { return work_.stop.get_token(); }
@@ -174,7 +173,8 @@ class BindingAttempt final : public detail::TakenAttempt {
   bool mayStart() const noexcept override { return work_ != nullptr && dispatcher_->mayStillStart(*work_); }
   bool isAbandoned() const noexcept override { return work_ != nullptr && work_->stop.stop_requested(); }
 
-  bool finish(Verdict verdict, std::string_view exceptionType, std::string_view reason, std::optional<Millis> pause) noexcept override {
+  bool finish(Verdict verdict, std::string_view exceptionType, std::string_view reason,
+              std::optional<Millis> pause) noexcept override {
     if (work_ == nullptr) return false;
     bool endsRun = false;
     dispatcher_->runGuarded([&] {

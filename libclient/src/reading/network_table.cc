@@ -62,6 +62,12 @@ class NetworkTable final : public detail::TableBackend {
     return read<std::vector<detail::SharedRow>>([](const TableRows& rows) { return rows.all(); });
   }
   [[nodiscard]] Result<Metrics> metrics() const override { return consumer_->metrics(); }
+  [[nodiscard]] Health health() const override {
+    // The consumer's problem comes first, because it says why the table is still loading.
+    if (Health health = consumer_->health(); !health.isHealthy()) return health;
+    const Status readable = checkReadable();
+    return {.problem = readable ? std::string() : readable.error().message()};
+  }
 
   Status waitUntilCaughtUp(std::optional<Millis> timeout, const std::stop_token& stop) override;
   Status whenCaughtUp(std::optional<Millis> timeout, DoneCallback callback) override;

@@ -40,7 +40,8 @@ class Handling : public testing::Test {
   }
   Scheduler& scheduler() { return *scheduler_; }
 
-  /// Adds `count` records that take turns among `keys` keys, or have none. All partitions draw from one series of offsets.
+  /// Adds `count` records that take turns among `keys` keys, or have none. All partitions draw from one series of
+  /// offsets.
   void add(int count, int keys, int partition = 0) {
     std::list<PendingRecord> records;
     for (int i = 0; i < count; ++i) {
@@ -92,7 +93,8 @@ class Handling : public testing::Test {
     if (verdict == Verdict::Succeeded) {
       handled.append_range(calls.back());
       scheduler_->succeed(batch);
-    } else if (scheduler_->fail(batch, {.verdict = verdict, .pause = 1min}, now) == Scheduler::FailureAction::DeadLetter) {
+    } else if (scheduler_->fail(batch, {.verdict = verdict, .pause = 1min}, now) ==
+               Scheduler::FailureAction::DeadLetter) {
       PendingRecord& pending = *scheduler_->startForward().pending;
       dead.push_back(pending.offset);
       static_cast<void>(scheduler_->onForwarded(pending, /*isDeadLetter=*/true, /*isStored=*/true));
@@ -293,7 +295,9 @@ TEST_F(Handling, AnOutageCostsThreeRecordsWithOneAttempt) {
 TEST_F(Handling, ManyBadRecordsAmongGoodOnesGetTheirUsualAttempts) {
   make({});
   add(50, 0);
-  const auto onlyNewOnes = [](const Offsets& offsets) { return offsets[0] < 50 ? Verdict::Failed : Verdict::Succeeded; };
+  const auto onlyNewOnes = [](const Offsets& offsets) {
+    return offsets[0] < 50 ? Verdict::Failed : Verdict::Succeeded;
+  };
   for (int i = 0; i < 200; ++i) {
     add(1, 0);
     play(10ms, onlyNewOnes);

@@ -5,6 +5,7 @@
 #include <klamm/config.h>
 #include <klamm/consumer_record.h>
 #include <klamm/detail/export.h>
+#include <klamm/health.h>
 #include <klamm/metrics.h>
 #include <klamm/parallel_options.h>
 #include <klamm/result.h>
@@ -50,10 +51,12 @@ class KLAMM_EXPORT ParallelBackend {
   virtual ~ParallelBackend() = default;
   /// Returns the exception that ended the run, or null after a stop. With an empty `handler` it starts no workers, and
   /// the caller uses take().
-  [[nodiscard]] virtual std::exception_ptr run(const std::vector<std::string>& topics, BatchLimits limits, const Handler& handler) = 0;
+  [[nodiscard]] virtual std::exception_ptr run(const std::vector<std::string>& topics, BatchLimits limits,
+                                               const Handler& handler) = 0;
   virtual void stop(std::optional<Millis> timeout) noexcept = 0;
   virtual void setPaused(bool isPaused) = 0;
   [[nodiscard]] virtual Metrics metrics() const = 0;
+  [[nodiscard]] virtual Health health() const = 0;
 
   /// Returns the next attempt that may start, or null. Does not block.
   [[nodiscard]] virtual std::unique_ptr<TakenAttempt> take() = 0;

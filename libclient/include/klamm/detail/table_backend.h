@@ -6,6 +6,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/detail/fetched_records.h>
 #include <klamm/error.h>
+#include <klamm/health.h>
 #include <klamm/metrics.h>
 #include <klamm/result.h>
 
@@ -42,6 +43,7 @@ class KLAMM_EXPORT TableBackend {
   [[nodiscard]] virtual Result<std::size_t> size() const = 0;
   [[nodiscard]] virtual Result<std::vector<SharedRow>> rows() const = 0;
   [[nodiscard]] virtual Result<Metrics> metrics() const = 0;
+  [[nodiscard]] virtual Health health() const = 0;
 
   /// Without a timeout, both wait for up to default.api.timeout.ms.
   virtual Status waitUntilCaughtUp(std::optional<Millis> timeout, const std::stop_token& stop) = 0;

@@ -112,7 +112,7 @@ def test_an_outage_makes_no_dead_letters(kind, kafka, member, caplog, limits):
 
     def handle(given):
         if "no record has succeeded" in caplog.text:
-            probes.append(given)
+            probes.append(consumer.health())
         if len(probes) < 20:
             raise OSError("the database is down")
         handled.extend(given if limits else [given])
@@ -121,6 +121,7 @@ def test_an_outage_makes_no_dead_letters(kind, kafka, member, caplog, limits):
 
     run(consumer, handle, **limits)
     assert sorted(record.offset for record in handled) == list(range(40)) and kafka.values("dead") == []
+    assert "the database is down" in probes[10].problem and probes[-1] and not consumer.health()
 
 
 def test_without_an_outage_pause_every_failure_counts(kafka, member):

@@ -353,9 +353,15 @@ TEST_F(ParallelRun, AnOutageMakesNoDeadLetters) {
   std::atomic<int> probes = 0, handled = 0;
   consumer.run({"jobs"}, [&](const auto& record) {
     if (record.offset == 0) return;  // it may be read alone
+    if (probes == 40) {
+      EXPECT_THAT(consumer.health().problem, testing::HasSubstr("the insert failed"));
+    }
     if (!hasWarned || ++probes < 50) throw std::runtime_error("the insert failed");
-    if (++handled == kRecords - 1) consumer.stop();
+    if (++handled < kRecords - 1) return;
+    EXPECT_EQ(consumer.health().problem, "");
+    consumer.stop();
   });
+  EXPECT_FALSE(consumer.health().isHealthy());
   EXPECT_EQ(metric(consumer, "dead-letters-total"), 0);
   EXPECT_EQ(committed(), kRecords);
 }
@@ -385,7 +391,12 @@ TEST_F(ParallelRun, APausedConsumerStillCommits) {
   Parallel consumer(config.set("auto.commit.interval.ms", 10));
   std::atomic<int> handled = 0;
   const std::jthread runner([&](std::stop_token stop) {
-    consumer.run({"jobs"}, [&](const auto&) { if (++handled == 1) consumer.pause(); }, stop);
+    consumer.run(
+        {"jobs"},
+        [&](const auto&) {
+          if (++handled == 1) consumer.pause();
+        },
+        stop);
   });
   EXPECT_EQ(cluster.awaitCommitted("g", "jobs", 0, 1), 1);
   EXPECT_EQ(handled, 1);

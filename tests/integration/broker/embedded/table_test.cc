@@ -39,6 +39,16 @@ std::string timeoutOf(TextTable& table, std::string_view expected) {
 
 class TableRead : public ReadingFixture {};
 
+TEST_F(TableRead, IsHealthyOnlyWhileItCanBeRead) {
+  TextTable table(config, "t");
+  EXPECT_FALSE(table.health().isHealthy());
+  createTopic(1);
+  table.waitUntilCaughtUp(30s);
+  EXPECT_EQ(table.health().problem, "");
+  table.close();
+  EXPECT_FALSE(table.health().isHealthy());
+}
+
 TEST_F(TableRead, MatchesAMapWhileItLoadsAndFollows) {
   createTopic(3);
   Contents expected;

@@ -154,9 +154,11 @@ void Processor::runOnce() {
   const World::ThreadId stopper = world.start("stopper", [&] { control(consumer, hasEnded); });
   try {
     if (limits_.maxRecords == 1)
-      consumer.run({Context::kTopic}, [this](const auto& record, klamm::Attempt& attempt) { handle({&record, 1}, attempt); });
+      consumer.run({Context::kTopic},
+                   [this](const auto& record, klamm::Attempt& attempt) { handle({&record, 1}, attempt); });
     else
-      consumer.runBatches({Context::kTopic}, limits_, [this](auto records, klamm::Attempt& attempt) { handle(records, attempt); });
+      consumer.runBatches({Context::kTopic}, limits_,
+                          [this](auto records, klamm::Attempt& attempt) { handle(records, attempt); });
   } catch (const std::exception& error) {
     // An injected refusal of a forwarded record must end the run. The next one continues at that record.
     const bool isRefused =
