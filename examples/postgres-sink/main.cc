@@ -6,8 +6,10 @@
 #include <klamm/parallel_consumer.h>
 
 #include <atomic>
+#include <chrono>
 #include <csignal>
-#include <iostream>
+#include <cstdio>
+#include <print>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -26,6 +28,21 @@ void stopSink(int /*signal*/) {
   if (Sink* sink = running) sink->stop();
 }
 
+/// Any other exception makes Klamm retry the batch.
+void store(std::span<const Sink::Record> records, klamm::Attempt& attempt, const std::string& database) {
+  thread_local OrdersTable orders(database);
+  Rows rows;
+  for (const Sink::Record& record : records) rows.add(record.partition, record.offset, record.key, record.value);
+  try {
+    orders.insert(rows);
+  } catch (const BadRow& error) {
+    attempt.reject(error.what());  // Klamm halves the batch until it has found that row
+  } catch (const DatabaseDown& error) {
+    std::println(stderr, "waiting for the database: {}", error.what());
+    attempt.postpone(std::chrono::seconds(2));  // however long the outage lasts, no row becomes a dead letter
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
@@ -38,18 +55,8 @@ int main(int argc, char** argv) try {
   std::signal(SIGINT, stopSink);
 
   sink.runBatches({words[2]}, {.maxRecords = 1000},
-                  [&](std::span<const Sink::Record> records, klamm::Attempt& attempt) {
-                    thread_local OrdersTable orders(words[3]);
-                    Rows rows;
-                    for (const Sink::Record& record : records)
-                      rows.add(record.partition, record.offset, record.key, record.value);
-                    try {
-                      orders.insert(rows);  // if the database is down, this throws, and Klamm waits for it
-                    } catch (const BadRow& error) {
-                      attempt.reject(error.what());  // Klamm halves the batch until it has found that row
-                    }
-                  });
+                  [&](auto records, klamm::Attempt& attempt) { store(records, attempt, words[3]); });
 } catch (const std::exception& error) {
-  std::cerr << error.what() << '\n';
+  std::println(stderr, "{}", error.what());
   return 1;
 }

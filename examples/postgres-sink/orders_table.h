@@ -17,6 +17,11 @@ struct BadRow : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+/// The database cannot be reached.
+struct DatabaseDown : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
 /// Each column is the text of a PostgreSQL array.
 class Rows {
  public:
@@ -52,7 +57,7 @@ class OrdersTable {
  public:
   explicit OrdersTable(std::string database) : database_(std::move(database)) {}
 
-  /// Stores all rows or none. Throws BadRow, or std::runtime_error for any other failure.
+  /// Stores all rows or none. Throws BadRow, DatabaseDown, or std::runtime_error for any other failure.
   void insert(const Rows& rows) {
     if (PQstatus(connection_.get()) != CONNECTION_OK) connect();
     const std::array columns{rows.column(0), rows.column(1), rows.column(2), rows.column(3)};
@@ -61,7 +66,8 @@ class OrdersTable {
         PQexecParams(connection_.get(), kInsert, values.size(), nullptr, values.data(), nullptr, nullptr, 0), PQclear);
     if (PQresultStatus(result.get()) == PGRES_COMMAND_OK) return;
 
-    // The class 22 means an invalid value, and 23 a violated constraint. A lost connection has no code.
+    if (PQstatus(connection_.get()) != CONNECTION_OK) throw DatabaseDown(errorText());
+    // The class 22 means an invalid value, and 23 a violated constraint.
     const char* code = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
     const std::string_view state = code != nullptr ? code : "";
     if (state.starts_with("22") || state.starts_with("23")) throw BadRow(errorText());
@@ -78,7 +84,7 @@ class OrdersTable {
     const std::array<const char*, 5> names{"connect_timeout", "tcp_user_timeout", "options", "dbname", nullptr};
     const std::array<const char*, 5> values{"5", "10000", "-c statement_timeout=10s", database_.c_str(), nullptr};
     connection_.reset(PQconnectdbParams(names.data(), values.data(), /*expand_dbname=*/1));
-    if (PQstatus(connection_.get()) != CONNECTION_OK) throw std::runtime_error(errorText());
+    if (PQstatus(connection_.get()) != CONNECTION_OK) throw DatabaseDown(errorText());
   }
 
   /// The later lines may quote a row.

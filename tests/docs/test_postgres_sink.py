@@ -57,7 +57,7 @@ class PostgresSink(unittest.TestCase):
         self.assertEqual(rows, [list(map(str, order)) for order in sorted(orders)])
         self.assertEqual(self.kafka.values("orders.sink.dlq"), [b"a lot"])
         self.log.seek(0)
-        self.assertIn("no record has succeeded", self.log.read())
+        self.assertIn("waiting for the database", self.log.read())
         print(f"{len(rows)} rows, none lost")
 
     @contextlib.contextmanager

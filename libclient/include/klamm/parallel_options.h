@@ -29,9 +29,10 @@ struct RetryPolicy {
   Millis maxBackoff = std::chrono::seconds(30);
 
   /// A repeated failure counts against a record only if another one has succeeded since its last attempt. While none
-  /// succeeds, one record is tried at a time, with a backoff of up to 5 s. After this time, one of them is given up,
-  /// and the time doubles, up to an hour. If fewer than ten keys are failing, three records are given up without a
-  /// pause, and the first pause is 1 s. 0 makes every failure count, and so do retry topics.
+  /// succeeds, one record is tried at a time, with a backoff that stops growing at 5 s. After this time, one of them is
+  /// given up, and the time doubles, up to an hour. If fewer than ten keys are failing, or partitions with that
+  /// ordering, three records are given up without a pause, and the first pause is 1 s. 0 makes every failure count, and
+  /// so do retry topics.
   Millis outagePause = std::chrono::minutes(5);
 };
 

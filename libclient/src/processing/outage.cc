@@ -21,7 +21,7 @@ constexpr int kQuickRecords = 3;
 constexpr Duration kShortPause = std::chrono::seconds(1);
 constexpr Duration kLongestPause = std::chrono::hours(1);
 
-/// Each probe looks at all ready records, so even a backoff of 0 must not make them spin.
+/// Even with a backoff of 0, the probes must not spin.
 constexpr Duration kMinProbePause = Millis(10);
 /// One record in this time burdens no database. With the 30 s of maxBackoff, the consumer would be slow to recover.
 constexpr Duration kMaxProbePause = std::chrono::seconds(5);
@@ -109,7 +109,8 @@ std::optional<TimePoint> Outage::since() const noexcept { return isOn_ ? std::op
 
 void Outage::startProbe(TimePoint now) noexcept { nextProbe_ = now + kProbeTimeout; }
 
-void Outage::failProbe(TimePoint now, Random& random) noexcept {
+void Outage::failProbe(TimePoint now, bool isPostponed, Random& random) noexcept {
+  wasPostponed_ = isPostponed;
   ++probes_;
   nextProbe_ = now + probeBackoff_.after(probes_, random);
 }

@@ -40,16 +40,18 @@ class Outage {
   [[nodiscard]] bool isOn() const noexcept { return isOn_; }
   /// Returns when the failures began, if there is an outage.
   [[nodiscard]] std::optional<TimePoint> since() const noexcept;
-  /// Returns true if a record may be given up although none has succeeded.
-  [[nodiscard]] bool mayGiveUp(TimePoint now) const noexcept { return now >= pauseFrom_ + pause_; }
+  /// Returns true if the probes should stay with one record, until it has used up its attempts.
+  [[nodiscard]] bool wantsToGiveUp(TimePoint now) const noexcept { return mayGiveUp(now) && !wasPostponed_; }
 
   [[nodiscard]] TimePoint nextProbe() const noexcept { return nextProbe_; }
   void startProbe(TimePoint now) noexcept;
-  void failProbe(TimePoint now, Random& random) noexcept;
+  void failProbe(TimePoint now, bool isPostponed, Random& random) noexcept;
   /// The probe has told nothing, so the next one may start.
   void cancelProbe() noexcept { nextProbe_ = {}; }
 
  private:
+  /// Returns true if a record may be given up although none has succeeded.
+  [[nodiscard]] bool mayGiveUp(TimePoint now) const noexcept { return now >= pauseFrom_ + pause_; }
   void lengthenPause(TimePoint now) noexcept;
 
   int attempts_;
@@ -67,6 +69,7 @@ class Outage {
 
   bool isOn_ = false;
   std::int64_t probes_ = 0;
+  bool wasPostponed_ = false;  ///< the last probe; its record is never given up, and must not take every turn
   TimePoint nextProbe_;
 };
 

@@ -8,9 +8,9 @@
 // Invariants:
 // - A batch starts only if each of its records is the first of its lane, or follows another of the same batch. Lanes
 //   outlast assignments, so this also holds if a partition comes back.
-// - A record that has failed alone runs alone.
-// - `turns_` has each assignment with ready records once. A draining one has no entry there, none in `timers_`, and no
-//   record in a batch or half that waits.
+// - A record that has failed alone is a *loner*, and runs alone. It would otherwise make good records fail again.
+// - `turns_` has each assignment with ready records once. A draining one has no entry there, and no record in
+//   `loners_`, in `timers_`, or in a batch or half that waits.
 
 #include "processing/run_queue.h"
 
@@ -35,12 +35,6 @@ void joinBatch(Batch& batch, PendingRecord& pending) {
   batch.records.push_back(&pending);
   PendingRecord::kStates.move(pending.state, RecordState::Held);
   pending.batch = &batch;
-}
-
-/// The lowest rank is the next probe. Bad records often come in runs, so the newest untried one is the best guess.
-std::pair<std::int64_t, std::int64_t> probeRank(const PendingRecord& pending, bool wantsWorst) noexcept {
-  if (wantsWorst) return {-pending.failures.total(), pending.arrival};
-  return {pending.failures.last, -pending.arrival};
 }
 
 }  // namespace
@@ -96,6 +90,10 @@ void RunQueue::release(PendingRecord& pending) {
 
 void RunQueue::makeReady(PendingRecord& pending) {
   PendingRecord::kStates.move(pending.state, RecordState::Ready);
+  if (pending.failures.total() > 0) {
+    loners_.push_back(&pending);
+    return;
+  }
   auto& ready = pending.assignment->ready;
   ready.push_back({.sequence = pending.sequence, .pending = &pending});
   std::ranges::push_heap(ready, std::greater());
@@ -103,15 +101,22 @@ void RunQueue::makeReady(PendingRecord& pending) {
   if (ready.size() == 1) turns_.push_back(pending.assignment);
 }
 
-PendingRecord& RunQueue::takeReady() {
+PendingRecord& RunQueue::takeReady(bool wantsOldest) {
   Assignment& assignment = *turns_.front();
   auto& ready = assignment.ready;
   // A partition with more ready records goes to the back of the queue, so that it cannot starve the others.
   if (ready.size() > 1) turns_.push_back(&assignment);
   turns_.pop_front();
-  std::ranges::pop_heap(ready, std::greater());
+  if (wantsOldest) std::ranges::pop_heap(ready, std::greater());
   PendingRecord& pending = *ready.back().pending;
   ready.pop_back();
+  return pending;
+}
+
+PendingRecord& RunQueue::takeLoner(bool wantsOldest) {
+  const auto at = wantsOldest ? std::ranges::min_element(loners_, {}, &PendingRecord::arrival) : loners_.begin();
+  PendingRecord& pending = **at;
+  loners_.erase(at);
   return pending;
 }
 
@@ -120,7 +125,9 @@ void RunQueue::dropDraining() {
     if (assignment->isDraining) assignment->ready.clear();
   }
   std::erase_if(turns_, [](const Assignment* assignment) { return assignment->isDraining; });
-  std::erase_if(timers_, [](const PendingRecord* pending) { return pending->assignment->isDraining; });
+  const auto isDraining = [](const PendingRecord* pending) { return pending->assignment->isDraining; };
+  std::erase_if(loners_, isDraining);
+  std::erase_if(timers_, isDraining);
   std::ranges::make_heap(timers_, isDueLater);
   dissolve();
 }
@@ -194,16 +201,7 @@ bool RunQueue::mayFollow(const PendingRecord& pending) const noexcept {
 
 void RunQueue::gather() {
   while (!turns_.empty() && !isOpenFull() && !isRetryDue()) {
-    PendingRecord& first = takeReady();
-    // In a new batch, a bad record would make good ones fail again.
-    if (first.failures.total() > 0) {
-      Batch& alone = newBatch();
-      joinBatch(alone, first);
-      alone.due = now_;
-      retries_.emplace(alone.due, &alone);
-      return;
-    }
-
+    PendingRecord& first = takeReady(/*wantsOldest=*/true);
     if (open_ == nullptr) open_ = &newBatch();
     open_->due = std::min(open_->due, first.due + limits_.maxWait);
     joinBatch(*open_, first);
@@ -212,12 +210,20 @@ void RunQueue::gather() {
   }
 }
 
-bool RunQueue::hasBatch() {
-  gather();
+bool RunQueue::hasFormedBatch() const noexcept {
   return isRetryDue() || isOpenFull() || (open_ != nullptr && open_->due <= now_);
 }
 
+bool RunQueue::hasBatch() {
+  gather();
+  return !loners_.empty() || hasFormedBatch();
+}
+
 Batch& RunQueue::takeBatch() {
+  // Loners and the others take turns. If halves came first, no record would fail twice, and an outage would go
+  // unnoticed. If loners did, a few slow ones could starve all partitions.
+  wasLoner_ = !loners_.empty() && !(wasLoner_ && hasFormedBatch());
+  if (wasLoner_) return runAlone(takeLoner(/*wantsOldest=*/false));
   if (isRetryDue()) return run(*retries_.extract(retries_.begin()).mapped());
   Batch& batch = *std::exchange(open_, nullptr);
   if (!std::ranges::is_sorted(batch.records, {}, &PendingRecord::arrival))
@@ -225,23 +231,17 @@ Batch& RunQueue::takeBatch() {
   return run(batch);
 }
 
-Batch& RunQueue::takeProbe(bool wantsWorst) {
-  KLAMM_CHECK(held_.empty());
-  PendingRecord* probe = turns_.front()->ready.front().pending;
-  for (const Assignment* assignment : turns_) {
-    for (const ReadyRecord& ready : assignment->ready) {
-      if (probeRank(*ready.pending, wantsWorst) < probeRank(*probe, wantsWorst)) probe = ready.pending;
-    }
-  }
-
-  auto& ready = probe->assignment->ready;
-  std::erase_if(ready, [probe](const ReadyRecord& entry) { return entry.pending == probe; });
-  std::ranges::make_heap(ready, std::greater());
-  if (ready.empty()) std::erase(turns_, probe->assignment);
-
-  Batch& batch = newBatch();
+Batch& RunQueue::takeProbe(bool wantsOldest) {
+  // Bad records often come in runs, so a recent one that has not failed is the most likely to succeed.
+  const bool takesLoner = !loners_.empty() && (wantsOldest || turns_.empty());
+  Batch& batch = runAlone(takesLoner ? takeLoner(wantsOldest) : takeReady(/*wantsOldest=*/false));
   batch.isProbe = true;
-  joinBatch(batch, *probe);
+  return batch;
+}
+
+Batch& RunQueue::runAlone(PendingRecord& pending) {
+  Batch& batch = newBatch();
+  joinBatch(batch, pending);
   return run(batch);
 }
 

@@ -56,9 +56,9 @@ class RunQueue {
   [[nodiscard]] bool hasBatch();
   /// Needs hasBatch().
   [[nodiscard]] Batch& takeBatch();
-  [[nodiscard]] bool hasProbe() const noexcept { return !turns_.empty(); }
-  /// Returns a batch of one record. The keys take turns, unless the caller wants the record that has failed most.
-  [[nodiscard]] Batch& takeProbe(bool wantsWorst);
+  [[nodiscard]] bool hasProbe() const noexcept { return !turns_.empty() || !loners_.empty(); }
+  /// Returns a batch of one record. The keys take turns, unless the caller wants the oldest record that has failed.
+  [[nodiscard]] Batch& takeProbe(bool wantsOldest);
   [[nodiscard]] std::list<Batch>& running() noexcept { return running_; }
 
   // One of these ends a batch's run.
@@ -78,13 +78,17 @@ class RunQueue {
   [[nodiscard]] PendingRecord* leaveLane(const PendingRecord& pending) noexcept;
   void release(PendingRecord& pending);
   void makeReady(PendingRecord& pending);
-  [[nodiscard]] PendingRecord& takeReady();
+  /// Takes the next partition's oldest ready record, or a recent one.
+  [[nodiscard]] PendingRecord& takeReady(bool wantsOldest);
+  [[nodiscard]] PendingRecord& takeLoner(bool wantsOldest);
 
   [[nodiscard]] Batch& newBatch();
   [[nodiscard]] bool isOpenFull() const noexcept;
   [[nodiscard]] bool isRetryDue() const noexcept;
   [[nodiscard]] bool mayFollow(const PendingRecord& pending) const noexcept;
   void gather();
+  [[nodiscard]] bool hasFormedBatch() const noexcept;
+  [[nodiscard]] Batch& runAlone(PendingRecord& pending);
   void leaveBatch(PendingRecord& pending, TimePoint due);
   void dissolveHalves(Batch& batch);
   [[nodiscard]] Batch& run(Batch& batch);
@@ -95,6 +99,8 @@ class RunQueue {
   std::pmr::unsynchronized_pool_resource laneMemory_;
   std::pmr::unordered_map<std::uint64_t, PendingRecord*> laneEnds_{&laneMemory_};
   std::deque<Assignment*> turns_;       ///< those that have ready records
+  std::deque<PendingRecord*> loners_;   ///< the ready records that have failed alone
+  bool wasLoner_ = false;               ///< the last batch
   std::vector<PendingRecord*> timers_;  ///< a heap of the waiting records
 
   std::list<Batch> running_;

@@ -282,7 +282,7 @@ bool Scheduler::canStart() {
 }
 
 Batch& Scheduler::start() {
-  Batch& batch = outage_.isOn() ? queue_.takeProbe(outage_.mayGiveUp(queue_.now())) : queue_.takeBatch();
+  Batch& batch = outage_.isOn() ? queue_.takeProbe(outage_.wantsToGiveUp(queue_.now())) : queue_.takeBatch();
   if (batch.isProbe) outage_.startProbe(queue_.now());
   for (PendingRecord* pending : batch.records) {
     ++pending->attempts;
@@ -343,9 +343,10 @@ Scheduler::FailureAction Scheduler::fail(Batch& batch, const Outcome& outcome, T
   // A rejection says nothing about an outage, so the next probe need not wait.
   const bool isRejected = outcome.verdict == detail::Verdict::Rejected;
   if (batch.isProbe && isRejected) outage_.cancelProbe();
-  if (batch.isProbe && !isRejected) outage_.failProbe(now, random_);
+  const bool isPostponed = outcome.verdict == detail::Verdict::Postponed;
+  if (batch.isProbe && !isRejected) outage_.failProbe(now, isPostponed, random_);
 
-  if (outcome.verdict == detail::Verdict::Postponed) {
+  if (isPostponed) {
     uncountAttempt(batch);
     counts_.retries += std::ssize(batch.records);
     runAgain(batch, now + outcome.pause);

@@ -80,6 +80,7 @@ class Handling : public testing::Test {
   static Verdict down(const Offsets& /*offsets*/) { return Verdict::Failed; }
 
   TimePoint now{1h};
+  Duration postponement = 1min;
   std::vector<Offsets> calls;
   Offsets handled;
   Offsets dead;
@@ -93,7 +94,7 @@ class Handling : public testing::Test {
     if (verdict == Verdict::Succeeded) {
       handled.append_range(calls.back());
       scheduler_->succeed(batch);
-    } else if (scheduler_->fail(batch, {.verdict = verdict, .pause = 1min}, now) ==
+    } else if (scheduler_->fail(batch, {.verdict = verdict, .pause = postponement}, now) ==
                Scheduler::FailureAction::DeadLetter) {
       PendingRecord& pending = *scheduler_->startForward().pending;
       dead.push_back(pending.offset);
@@ -253,6 +254,23 @@ TEST_F(Handling, AnOutageMakesNoDeadLetterWhateverTheBatchesAndTheTimeOfAFailure
       EXPECT_EQ(scheduler().counts().processed, 20'000);
     }
   }
+}
+
+TEST_F(Handling, HalvingDoesNotHideAnOutage) {
+  make({}, {.maxRecords = 1000});
+  add(50'000, 0);
+  play(1min, down, 1ms);
+  EXPECT_LT(calls.size(), 1000U);
+}
+
+TEST_F(Handling, APostponedRecordDoesNotTakeEveryProbe) {
+  make({.retry = {.outagePause = 20s}});
+  add(20, 0);
+  play(10s, down);
+  postponement = 1s;
+  play(20s, [](const Offsets& offsets) { return offsets[0] == 0 ? Verdict::Postponed : Verdict::Failed; });
+  play(20s, failsFor({0}, Verdict::Postponed));
+  EXPECT_EQ(handled.size() + dead.size(), 19U);
 }
 
 TEST_F(Handling, WithoutAnySuccessOneRecordIsGivenUpAfterAPauseThatDoubles) {
