@@ -171,8 +171,8 @@ def page(results, pictures):
 
 Clients and brokers shared one machine. {conditions(results.runs_in_use()[0])}{caveats(results)}
 See the [goals and all figures](figures.md), the [method](method.md), and the pages on [replication](replication.md),
-[share groups](share.md), [Python](python.md), [tables and ranges](features.md), [the explorer](explore.md) and
-[incidents](incidents.md).
+[share groups](share.md), [Python](python.md), [services](services.md), [tables and ranges](features.md),
+[the explorer](explore.md) and [incidents](incidents.md).
 
 librdkafka runs twice. With its *defaults*, a retry can repeat or reorder records, and checksums are not verified.
 *Matched* has Klamm's guarantees, and one [further setting](method.md#settings).

@@ -15,19 +15,17 @@
 #include "processing/dispatcher.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "base/check.h"
 #include "base/format.h"
+#include "base/health_board.h"
 #include "base/time_limit.h"
 #include "client/errors/cause.h"
 
 namespace klamm::processing {
 namespace {
 
-/// One retry in this time is logged as a warning. An outage fails every record.
-constexpr Duration kWarningInterval = std::chrono::seconds(10);
 /// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
 std::string describeFailure(const PendingRecord& pending, const Outcome& outcome) {
   const std::string failureText = outcome.verdict == detail::Verdict::Rejected
@@ -56,6 +54,17 @@ std::exception_ptr processingException(const PendingRecord& pending, std::string
     }
   } catch (...) {
     return std::current_exception();
+  }
+}
+
+/// Lets health() name the cause, instead of saying only that the consumer is closed.
+void reportFailedRun(const Log& log, const std::exception_ptr& failure) noexcept {
+  try {
+    if (failure) std::rethrow_exception(failure);
+  } catch (const std::exception& thrown) {
+    reportEnd(log, thrown.what());
+  } catch (...) {
+    reportEnd(log, "the run has failed");
   }
 }
 
@@ -110,9 +119,9 @@ SchedulerCounts Dispatcher::counts() const {
   return scheduler_.counts();
 }
 
-std::string Dispatcher::describeOutage() const {
+std::string Dispatcher::problem() const {
   const MutexLock lock(mutex_);
-  return scheduler_.outageSince() ? outageWarning_ : std::string();
+  return failureLog_.problem(scheduler_, clock_.now());
 }
 
 Batch* Dispatcher::nextWork(Batch* succeeded) {
@@ -154,19 +163,6 @@ bool Dispatcher::mayStillStart(const Batch& batch) const noexcept {
   return scheduler_.mayStillStart(batch) && allowsStarts();
 }
 
-std::pair<std::string, bool> Dispatcher::describeRetry(const std::string& failure, bool halves, bool wasOutage,
-                                                       TimePoint now) {
-  const std::optional<TimePoint> since = scheduler_.outageSince();
-  const bool warns = now >= nextWarning_ || (since && !wasOutage && now >= nextOutageWarning_);
-  if (warns) nextWarning_ = now + kWarningInterval;
-  if (!since) return {failure + (halves ? "; halving it" : "; retrying"), warns};
-
-  if (warns) nextOutageWarning_ = nextWarning_;
-  outageWarning_ = formatted("no record has succeeded for {} s, so one is tried at a time: {}",
-                             (now - *since) / std::chrono::seconds(1), failure);
-  return {outageWarning_, warns};
-}
-
 bool Dispatcher::report(Batch& batch, const Outcome& outcome, const std::exception_ptr& cause) {
   using FailureAction = Scheduler::FailureAction;
   if (outcome.verdict == detail::Verdict::Succeeded) {
@@ -178,10 +174,9 @@ bool Dispatcher::report(Batch& batch, const Outcome& outcome, const std::excepti
   const std::string failure = describeFailure(batch, outcome);
   const PendingRecord& first = *batch.records.front();
   const TimePoint now = clock_.now();
-  std::pair<std::string, bool> line;
+  FailureLog::Line line;
   {
     const MutexLock lock(mutex_);
-    const bool wasOutage = scheduler_.outageSince().has_value();
     const FailureAction next = scheduler_.fail(batch, outcome, now);
     const bool endsRun = next == FailureAction::GiveUp && !failure_;
     // Blocked means a schema mismatch or a denial by the registry. A dead-letter topic would not help, so run() throws
@@ -193,16 +188,18 @@ bool Dispatcher::report(Batch& batch, const Outcome& outcome, const std::excepti
           processingException(first, failure + "; set a dead-letter topic to continue past such records", cause));
     wakeThreads();
 
-    // Only retries are logged here, and a consumer that is stopping starts none. onForwarded() logs the dead letters.
     // A record that its handler has postponed has not failed.
-    const bool isChosen = outcome.verdict == detail::Verdict::Postponed && outcome.message.empty();
-    if ((next != FailureAction::Retry && next != FailureAction::Halve) || isChosen || isStopping()) return endsRun;
-    line = describeRetry(failure, next == FailureAction::Halve, wasOutage, now);
+    if (outcome.verdict == detail::Verdict::Postponed && outcome.message.empty()) return false;
+    if (outcome.verdict != detail::Verdict::Rejected && next != FailureAction::Ignore)
+      failureLog_.note(failure, scheduler_, now);
+    // Only retries are logged here, and a consumer that is stopping starts none. onForwarded() logs the dead letters.
+    if ((next != FailureAction::Retry && next != FailureAction::Halve) || isStopping()) return endsRun;
+    line = failureLog_.describeRetry(failure, next == FailureAction::Halve, scheduler_, now);
   }
-  if (line.second)
-    log_.warn("{}", line.first);
+  if (line.isWarning)
+    log_.warn("{}", line.text);
   else
-    log_.info("{}", line.first);
+    log_.info("{}", line.text);
   return false;
 }
 
@@ -241,6 +238,7 @@ void Dispatcher::stop(std::optional<Millis> timeout) noexcept {
 
 void Dispatcher::abortLocked(std::exception_ptr failure) noexcept {
   if (!failure_) failure_ = std::move(failure);
+  reportFailedRun(log_, failure_);
   stop(std::nullopt);
   wakePoller();
 }

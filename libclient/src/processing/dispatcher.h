@@ -7,11 +7,11 @@
 #include <optional>
 #include <string>
 #include <type_traits>
-#include <utility>
 
 #include "base/logging.h"
 #include "base/mutex.h"
 #include "base/ready_signal.h"
+#include "processing/failure_log.h"
 #include "processing/scheduler.h"
 
 namespace klamm::processing {
@@ -33,8 +33,8 @@ class Dispatcher {
   /// Lets handlers start until this time. The workers check it, because the whole process may have been suspended.
   void startUntil(BootTime limit) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] SchedulerCounts counts() const KLAMM_EXCLUDES(mutex_);
-  /// Returns the warning about the current outage, or an empty string.
-  [[nodiscard]] std::string describeOutage() const KLAMM_EXCLUDES(mutex_);
+  /// Returns a text if the handlers keep failing, and otherwise an empty string.
+  [[nodiscard]] std::string problem() const KLAMM_EXCLUDES(mutex_);
 
   /// Reports that `succeeded` has finished, unless it is null, and waits for the next batch. Returns null on close().
   [[nodiscard]] Batch* nextWork(Batch* succeeded) KLAMM_EXCLUDES(mutex_);
@@ -67,9 +67,6 @@ class Dispatcher {
   [[nodiscard]] bool mayStart() KLAMM_REQUIRES(mutex_);
   void wakeThreads() KLAMM_REQUIRES(mutex_);
   void wakePoller() noexcept KLAMM_REQUIRES(mutex_);
-  /// Returns what to log about a failure that is tried again, and whether as a warning.
-  [[nodiscard]] std::pair<std::string, bool> describeRetry(const std::string& failure, bool halves, bool wasOutage,
-                                                           TimePoint now) KLAMM_REQUIRES(mutex_);
   void abortLocked(std::exception_ptr failure) noexcept KLAMM_REQUIRES(mutex_);
 
   const Clock& clock_;
@@ -89,9 +86,7 @@ class Dispatcher {
   bool isReadySignalled_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isPollerWoken_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isClosed_ KLAMM_GUARDED_BY(mutex_) = false;
-  TimePoint nextWarning_ KLAMM_GUARDED_BY(mutex_) = {};
-  TimePoint nextOutageWarning_ KLAMM_GUARDED_BY(mutex_) = {};  ///< an earlier retry must not hide an outage
-  std::string outageWarning_ KLAMM_GUARDED_BY(mutex_);
+  FailureLog failureLog_ KLAMM_GUARDED_BY(mutex_);
   std::exception_ptr failure_ KLAMM_GUARDED_BY(mutex_);
 };
 

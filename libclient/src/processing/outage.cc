@@ -50,10 +50,7 @@ void Outage::onSuccess() noexcept {
 }
 
 void Outage::note(Failures& failures, TimePoint now) noexcept {
-  if (failing_ == 0 || lastSuccess_ == results_) {
-    failingSince_ = now;
-    pauseFrom_ = now;
-  }
+  if (failing_ == 0 || lastSuccess_ == results_) pauseFrom_ = now;
   if (failures.last == 0) ++failing_;
   ++results_;
   failures.last = results_;
@@ -104,8 +101,6 @@ void Outage::forget(Failures& failures) noexcept {
   --failing_;
   if (failing_ == 0) isOn_ = false;
 }
-
-std::optional<TimePoint> Outage::since() const noexcept { return isOn_ ? std::optional(failingSince_) : std::nullopt; }
 
 void Outage::startProbe(TimePoint now) noexcept { nextProbe_ = now + kProbeTimeout; }
 

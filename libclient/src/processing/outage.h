@@ -2,7 +2,6 @@
 // Tells an outage of the handler's database or service from a stream of bad records.
 
 #include <cstdint>
-#include <optional>
 
 #include "base/backoff.h"
 #include "base/clock.h"
@@ -38,8 +37,6 @@ class Outage {
   void forget(Failures& failures) noexcept;
 
   [[nodiscard]] bool isOn() const noexcept { return isOn_; }
-  /// Returns when the failures began, if there is an outage.
-  [[nodiscard]] std::optional<TimePoint> since() const noexcept;
   /// Returns true if the probes should stay with one record, until it has used up its attempts.
   [[nodiscard]] bool wantsToGiveUp(TimePoint now) const noexcept { return mayGiveUp(now) && !wasPostponed_; }
 
@@ -61,7 +58,6 @@ class Outage {
   std::int64_t results_ = 0;
   std::int64_t lastSuccess_ = 0;  ///< its number among the results
   std::int64_t failing_ = 0;      ///< records
-  TimePoint failingSince_;
 
   int givenUp_ = 0;  ///< since the last success
   Duration pause_ = {};

@@ -41,6 +41,8 @@ constexpr Millis kFinalCommitTimeout{5000};
 /// How often to check for events that do not wake a poll, such as a renewed session.
 constexpr Duration kCheckInterval = Millis(50);
 constexpr Duration kHandlerCheckInterval = std::chrono::seconds(1);
+/// After a longer poll, health() could forget a handler that hangs.
+constexpr Duration kLongestPoll = HealthBoard::kMemory / 3;
 /// How often unchanged offsets are committed again. The offsets of an empty KIP-848 group expire by the time of their
 /// last commit. Renewing them at each commit would often store a deleted topic's offset for its successor.
 constexpr Duration kRenewalInterval = std::chrono::hours(1);
@@ -196,9 +198,10 @@ Status Processor::step() {
   });
   full_.resume(resumed);
   if (now >= nextCommit_) KLAMM_TRY(commitAsync(now));
+  reportSlowHandlers(now);
 
   // Poll until the next work is due. Nothing wakes the poll when a held partition's position becomes safe to commit.
-  const TimePoint nextCheck = resets.empty() ? TimePoint::max() : now + kCheckInterval;
+  const TimePoint nextCheck = now + (resets.empty() ? kLongestPoll : kCheckInterval);
   const TimePoint nextWork = std::min({nextDue, nextCommit_, nextCheck});
   const TimePoint nextSessionCheck = followSession(now);
   const TimePoint nextGrant = full_.makeRoom(now);
@@ -244,7 +247,6 @@ Status Processor::poll(TimePoint until) {
 Status Processor::commitAsync(TimePoint now) {
   // Free the finished records. A poll does so only if new ones arrive.
   dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });
-  reportSlowHandlers(now);
   if (now >= nextRenewal_) {
     nextRenewal_ = now + kRenewalInterval;
     dispatcher_->with([](Scheduler& scheduler) { scheduler.forgetCommittedOffsets(); });
@@ -426,11 +428,12 @@ void Processor::finish() {
 }
 
 Health Processor::health() const {
-  // Also covers a run that has ended, and a forked child.
+  // The clients' problems come first, because they cause ours. But after a failed run, they would only be "closed".
+  Health own = healthOf(log_);
+  if (!own.isHealthy() && dispatcher_->isStopping()) return own;
   if (Health health = consumer_->health(); !health.isHealthy()) return health;
   if (Health health = producer_ ? producer_->health() : Health(); !health.isHealthy()) return health;
-  if (Health health = healthOf(log_); !health.isHealthy()) return health;
-  return {.problem = dispatcher_->describeOutage()};
+  return own.isHealthy() ? Health{.problem = dispatcher_->problem()} : own;
 }
 
 Metrics Processor::metrics() const {

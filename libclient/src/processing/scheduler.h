@@ -125,8 +125,8 @@ class Scheduler {
   enum class FailureAction : std::uint8_t { Ignore, Retry, Halve, DeadLetter, GiveUp };
   /// A retry is in memory or through a topic. After GiveUp, the records stay unfinished and keep their lanes.
   [[nodiscard]] FailureAction fail(Batch& batch, const Outcome& outcome, TimePoint now);
-  /// Returns when the failures began, if there is an outage.
-  [[nodiscard]] std::optional<TimePoint> outageSince() const noexcept { return outage_.since(); }
+  [[nodiscard]] bool isOutage() const noexcept { return outage_.isOn(); }
+  [[nodiscard]] std::int64_t processed() const noexcept { return counts_.processed; }
 
   // Retry and dead-letter topics. A PendingRecord stays valid from startForward() until its result.
   [[nodiscard]] bool canForward() const noexcept;

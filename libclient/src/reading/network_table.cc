@@ -63,10 +63,11 @@ class NetworkTable final : public detail::TableBackend {
   }
   [[nodiscard]] Result<Metrics> metrics() const override { return consumer_->metrics(); }
   [[nodiscard]] Health health() const override {
-    // The consumer's problem comes first, because it says why the table is still loading.
-    if (Health health = consumer_->health(); !health.isHealthy()) return health;
+    // The consumer's problem says why the table is still loading. After a fatal error, it would only be "closed".
     const Status readable = checkReadable();
-    return {.problem = readable ? std::string() : readable.error().message()};
+    Health health = consumer_->health();
+    if (!readable && (health.isHealthy() || readable.error().fatal())) health.problem = readable.error().message();
+    return health;
   }
 
   Status waitUntilCaughtUp(std::optional<Millis> timeout, const std::stop_token& stop) override;

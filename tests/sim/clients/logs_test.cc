@@ -484,6 +484,31 @@ TEST_F(ClientLogs, NameAnOutageOfTheHandlers) {
   expectWarning("no record has succeeded for ... s, so one is tried at a time: ...");
 }
 
+TEST_F(ClientLogs, HandlersThatKeepFailingOrHangAreAProblem) {
+  play([&] {
+    Writer writer(config());
+    for (int i = 0; i < 2; ++i) send(writer);
+    writer.flush();
+    ParallelConsumer<std::string, std::string> consumer(
+        member().set("auto.commit.interval.ms", 600'000),
+        {.ordering = Ordering::Partition, .retry = {.attempts = 8, .outagePause = Millis(0)}});
+    consumer.run({"orders"}, [&](const auto& record, Attempt& attempt) {
+      if (record.offset == 0) {
+        EXPECT_EQ(consumer.health().problem.starts_with("no record has succeeded for"), attempt.number() == 8);
+        if (attempt.number() < 8) throw std::runtime_error("the database is down");
+        return;
+      }
+      EXPECT_EQ(consumer.health().problem, "");
+      world_.sleep(Seconds(75));
+      for (int i = 0; i < 60; ++i) {
+        EXPECT_TRUE(consumer.health().problem.contains("its handler has not finished")) << i;
+        world_.sleep(Seconds(1));
+      }
+      consumer.stop();
+    });
+  });
+}
+
 TEST_F(ClientLogs, ExplainAnOffsetFromAnUnknownLeaderEpoch) {
   play([&] {
     cluster_.crash(leader().id() % 3 + 1);

@@ -218,13 +218,13 @@ TEST_F(Handling, AnOutageIsProbedInTurnsAndMakesNoDeadLetter) {
   make({});
   add(200, 20);
   play(1s, down);
-  EXPECT_TRUE(scheduler().outageSince());
+  EXPECT_TRUE(scheduler().isOutage());
   calls.clear();
   play(85s, down);
   EXPECT_THAT(calls.size(), testing::AllOf(testing::Gt(15U), testing::Le(20U)));
   EXPECT_EQ(std::set(calls.begin(), calls.end()).size(), calls.size());
   play(6s, up);
-  EXPECT_FALSE(scheduler().outageSince());
+  EXPECT_FALSE(scheduler().isOutage());
   EXPECT_EQ(handled.size(), 200U);
 }
 
@@ -248,7 +248,7 @@ TEST_F(Handling, AnOutageMakesNoDeadLetterWhateverTheBatchesAndTheTimeOfAFailure
       make({}, {.maxRecords = size});
       add(20'000, 20);
       play(4min, down, callTime);
-      EXPECT_TRUE(scheduler().outageSince());
+      EXPECT_TRUE(scheduler().isOutage());
       play(6s, up);
       EXPECT_THAT(dead, IsEmpty());
       EXPECT_EQ(scheduler().counts().processed, 20'000);
@@ -331,7 +331,7 @@ TEST_F(Handling, ARejectionIsImmediateAndEndsNoOutage) {
   add(5, 0);
   play(6s, [](const Offsets& offsets) { return offsets[0] < 20 ? Verdict::Failed : Verdict::Rejected; });
   EXPECT_THAT(dead, testing::UnorderedElementsAre(20, 21, 22, 23, 24));
-  EXPECT_TRUE(scheduler().outageSince());
+  EXPECT_TRUE(scheduler().isOutage());
 }
 
 TEST_F(Handling, EveryFailureCountsWithRetryTopicsOrWithoutAPause) {

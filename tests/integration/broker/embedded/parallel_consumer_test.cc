@@ -120,6 +120,7 @@ TEST_F(ParallelRun, AFailedRecordWithNowhereToGoEndsTheRunAndIsNotCommitted) {
       if (record.value == "bad") static_cast<void>(attempt.defer());
     };
     EXPECT_THROW(consumer.run({"jobs"}, dropsItsHandle), RecordProcessingException);
+    EXPECT_THAT(consumer.health().problem, testing::HasSubstr("jobs-0 at offset 1 failed"));
     EXPECT_EQ(committed(), 1);
   }
 }
