@@ -79,7 +79,8 @@ void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>&
   }
 }
 
-[[nodiscard]] klamm_consumer_record_t rowOf(const BytesRecord& record, const char* topic, BytesView headers) {
+[[nodiscard]] klamm_consumer_record_t rowOf(const detail::ParallelBackend::Record& record, const char* topic,
+                                            BytesView headers) {
   const BytesView key = record.key.value_or(BytesView());
   const BytesView value = record.value.value_or(BytesView());
   return {.struct_size = sizeof(klamm_consumer_record_t),
