@@ -280,6 +280,6 @@ class ParallelConsumer(ParallelBase):
         of one key, in order. Batches that run at the same time share no key, unless the ordering is "none".
 
         A failed batch is retried, and then halved until its bad records are found. Only those become dead letters.
-        Raises the errors of run().
+        Raises RecordProcessingError and the other errors of run().
         """
         run(self._backend.run_batches(topics, handler, max_records, max_wait))

@@ -294,6 +294,7 @@ class ParallelConsumer(ParallelBase):
     ) -> None:
         """Awaits handler(records) for each batch, like the batchSize of Confluent's Parallel Consumer.
 
-        The batches are those of klamm.ParallelConsumer.run_batches(). It stops like run(), and raises its errors.
+        The batches are those of klamm.ParallelConsumer.run_batches(). It stops like run().
+        Raises RecordProcessingError and the other errors of run().
         """
         await self._backend.run_batches(topics, handler, max_records, max_wait)
