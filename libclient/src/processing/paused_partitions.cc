@@ -1,7 +1,7 @@
 // A partition pauses when its share of the buffer is full, usually in the middle of a batch. It keeps its fetched
 // batches, as a *holder*, so that they are fetched and decompressed only once. The consumer's FetchBudget sees to it
 // that they normally fit. This file frees them in the two cases that the budget cannot foresee: they do not fit, or
-// their partition is *stuck* while others wait for the room.
+// their partition is *stuck* while others wait for the room and a handler is idle.
 //
 // `holders_` and `numbers_` have the same partitions. These may have been revoked since, which the consumer checks.
 
@@ -18,8 +18,6 @@ namespace {
 /// partition that only crawls could keep the others waiting.
 constexpr Duration kTimeForShare = std::chrono::minutes(1);
 constexpr Duration kStuckTime = std::chrono::seconds(1);
-/// How often to look for room while partitions wait for it, because finished records do not wake the poll.
-constexpr Duration kRoomInterval = Millis(50);
 /// The number of Fetch responses that may wait in memory even if maxBufferedBytes is used up.
 constexpr std::int64_t kMinWaitingResponses = 3;
 
@@ -59,22 +57,26 @@ void PausedPartitions::discard(std::uint64_t number) {
 }
 
 std::vector<std::uint64_t> PausedPartitions::findStuck(TimePoint now) const {
-  return dispatcher_.with([&](const Scheduler& scheduler) {
-    const std::int64_t share = sumOfShares(settings_.options) / std::max<std::int64_t>(scheduler.counts().assigned, 1);
+  return dispatcher_.with([&](Scheduler& scheduler) {
+    // If the handlers are busy or paused, every holder may be slow. Each discard would then spread the handlers over
+    // one more partition, until all of them fetched their batches again and again.
     std::vector<std::uint64_t> stuck;
+    if (!scheduler.lacksWork()) return stuck;
+
+    const std::int64_t share = sumOfShares(settings_.options) / std::max<std::int64_t>(scheduler.counts().assigned, 1);
     for (const auto& [number, holder] : holders_ | std::views::reverse) {
       const double due = std::chrono::duration<double>(now - holder.pausedAt - kStuckTime) / kTimeForShare;
       const std::int64_t freed = scheduler.capacity(holder.partition).ownBytes - holder.freeBytes;
-      if (due > 0 && static_cast<double>(freed) <= due * static_cast<double>(share)) stuck.push_back(number);
+      if (due >= 0 && static_cast<double>(freed) <= due * static_cast<double>(share)) stuck.push_back(number);
     }
     return stuck;
   });
 }
 
 TimePoint PausedPartitions::makeRoom(TimePoint now) {
+  const std::int64_t used = dispatcher_.with([](const Scheduler& scheduler) { return scheduler.bufferedBytes(); });
   // The limit keeps the sum from overflowing, if maxBufferedBytes is meant to be unlimited.
-  const std::int64_t unused =
-      std::clamp<std::int64_t>(settings_.options.maxBufferedBytes - dispatcher_.counts().bytes, 0, INT64_MAX / 2);
+  const std::int64_t unused = std::clamp<std::int64_t>(settings_.options.maxBufferedBytes - used, 0, INT64_MAX / 2);
   const std::int64_t room = unused + kMinWaitingResponses * settings_.fetchMaxBytes;
 
   // The newest holder goes first. It has just filled its share, so it needs its batches last.
@@ -96,8 +98,7 @@ TimePoint PausedPartitions::makeRoom(TimePoint now) {
     status = access_.setRoom(room);
   }
 
-  // A response without records can make a partition wait, and does not wake the poll.
-  if (status.hasWaiters) return now + kRoomInterval;
+  // Nothing wakes the poll when a holder becomes stuck.
   return holders_.empty() ? TimePoint::max() : now + kStuckTime;
 }
 

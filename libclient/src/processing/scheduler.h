@@ -98,6 +98,7 @@ class Scheduler {
 
   // Input.
   [[nodiscard]] Capacity capacity(const TopicPartition& partition) const;
+  [[nodiscard]] std::int64_t bufferedBytes() const noexcept { return counts_.bytes; }
   /// Adds the records that moved the consumer's position from `from` to `to`. Returns the previous `to`, or -1.
   std::int64_t admit(const TopicPartition& partition, std::int64_t from, std::int64_t to,
                      std::list<PendingRecord> records);
@@ -115,6 +116,10 @@ class Scheduler {
   /// Holds back all handlers, for the application. It is unrelated to the pause of a full partition.
   void suspend(bool isSuspended) noexcept { isSuspended_ = isSuspended; }
   [[nodiscard]] bool canStart();
+  /// Returns true if another handler could run, but no record may start.
+  [[nodiscard]] bool lacksWork() {
+    return !isSuspended_ && std::ssize(queue_.running()) < options_.concurrency && !canStart();
+  }
   /// Needs canStart().
   [[nodiscard]] Batch& start();
   /// Returns true if a batch that was started some time ago may still go to its handler.

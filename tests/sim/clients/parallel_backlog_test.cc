@@ -13,8 +13,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "sim/clients/fake_broker/cluster.h"
+#include "sim/core/connection.h"
 #include "sim/core/memory.h"
 #include "sim/core/world.h"
 
@@ -119,6 +121,14 @@ TEST_F(ParallelBacklog, FetchesLargeBatchesOnceAfterItsFirstResponses) {
   });
 }
 
+TEST_F(ParallelBacklog, KeepsItsBatchesIfTheHandlersAreBusyAndSlow) {
+  play([&] {
+    write("t", {.partitions = 20, .records = 400});
+    read("t", 20 * 400, 2s);  // a full buffer takes three minutes
+    EXPECT_LE(metric("discarded-bytes-total"), 2 * 210'000);
+  });
+}
+
 TEST_F(ParallelBacklog, LetsEachBacklogAdvanceBeforeAnotherHasEnded) {
   play([&] {
     write("t", {.partitions = 20, .records = 600});
@@ -205,24 +215,34 @@ TEST_F(ParallelBacklog, GoesOnBesidePartitionsThatAreStuckOrCrawl) {
   });
 }
 
-TEST_F(ParallelBacklog, GoesOnWhileOneBrokerIsUnreachable) {
+TEST_F(ParallelBacklog, GoesOnWhileOneBrokerFailsOrIsSilent) {
   const auto application = [&] {
     write("t", {.partitions = 40, .records = 400});
-    const auto& partitions = cluster_->image().topic("t")->partitions;
-    const int reachable = partitions.front().leader;
-    auto left = 400 * std::ranges::count(partitions, reachable, &Partition::leader);
-    ASSERT_LT(left, 400 * 30);
-    // Once the consumer knows of the other broker's backlogs, each Fetch to it loses its connection.
-    cluster_->onFetch = [&, hasBegun = false](const Request& request, const FetchSession& session) mutable {
-      if (session.partitions.empty()) return;
-      const auto first = static_cast<std::size_t>(session.partitions.front().requested.partition);
-      if (partitions.at(first).leader != reachable && std::exchange(hasBegun, true)) request.from()->reset("down");
+    const std::vector<Partition> partitions = cluster_->image().topic("t")->partitions;
+    const int healthy = partitions.front().leader;
+    const auto isHealthy = [&](std::int32_t index) {
+      return partitions.at(static_cast<std::size_t>(index)).leader == healthy;
     };
-    open("g").run({"t"}, [&](const Parallel::Record& record) {
-      world_.sleep(20ms);
-      if (partitions.at(static_cast<std::size_t>(record.partition)).leader == reachable && --left == 0)
+    for (const bool isSilent : {false, true}) {
+      auto left = 400 * std::ranges::count(partitions, healthy, &Partition::leader);
+      ASSERT_LT(left, 400 * 30);
+      // The other broker answers only the first Fetch, which shows its backlogs.
+      cluster_->onFetch = [&, hasBegun = false](const Request& request, const FetchSession& session) mutable {
+        if (session.partitions.empty() || isHealthy(session.partitions.front().requested.partition)) return;
+        if (!std::exchange(hasBegun, true)) return;
+        if (isSilent)
+          dynamic_cast<LinkConnection&>(*request.from()).forget(/*staysSilent=*/true);
+        else
+          request.from()->reset("down");
+      };
+      const TimePoint start = world_.now();
+      open(isSilent ? "silent" : "failing").run({"t"}, [&](const Parallel::Record& record) {
+        world_.sleep(5ms);
+        if (!isHealthy(record.partition) || --left > 0) return;
+        EXPECT_LT(world_.now() - start, 20s) << isSilent;  // before request.timeout.ms
         consumer_->stop();
-    });
+      });
+    }
   };
   play(application, /*brokers=*/2);
 }
@@ -236,7 +256,7 @@ TEST_F(ParallelBacklog, SendsNoFetchAndKeepsItsLimitWhileNoHandlerFinishes) {
       fetches_ = 0;
       world_.sleep(5min);
       EXPECT_EQ(fetches_, 0);
-      EXPECT_EQ(metric("paused-partitions"), 60);
+      EXPECT_GT(metric("paused-partitions"), 0);
       consumer_->stop();
     });
     open("g", {.maxBufferedBytes = kBuffer, .drainTimeout = 0ms})

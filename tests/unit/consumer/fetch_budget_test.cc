@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "consumer/application/parallel_access.h"
+#include "consumer_fixture.h"
 #include "fetcher_fixture.h"
 
 namespace klamm::consumer {
@@ -46,6 +48,18 @@ TEST_F(BudgetedFetches, GoToOneBacklogAfterAnother) {
   consumeOldestBuffered();
   ASSERT_EQ(plan().size(), 1U);
   EXPECT_EQ(inSession(), Partitions{2});
+}
+
+TEST_F(BudgetedFetches, GoToTheShortestBacklogFirstButOnlyOnceInARound) {
+  respond(1, {data(0), endingAt(2, 50)});
+  ASSERT_EQ(plan().size(), 1U);
+  EXPECT_EQ(inSession(), Partitions{2});
+  auto records = data(2, batch(0));
+  records.highWatermark = 50;
+  respond(1, {records});
+  consumeOldestBuffered();
+  ASSERT_EQ(plan().size(), 1U);
+  EXPECT_EQ(inSession(), Partitions{0});
 }
 
 TEST_F(BudgetedFetches, NeedNoRoomForRecordsThatFitInTheShare) {
@@ -104,6 +118,22 @@ TEST_F(BudgetedFetches, StayInAParkedQueueThatTakesNoTurns) {
   buffer_.erase(state(2).name.get());
   buffer_.erase(state(0).name.get());
   EXPECT_TRUE(buffer_.empty());
+}
+
+TEST(BudgetedConsumer, FetchesAgainOnceItHasDiscardedTheRecordsThatFilledItsBuffer) {
+  ConsumerSettings settings;
+  settings.reset.kind = ResetPolicy::Kind::Earliest;
+  settings.fetch.maxBytes = 1;
+  ConsumerFixture fixture(settings, /*group=*/false);
+  ParallelAccess access(*fixture.backend);
+  access.limitFetches({.sumOfShares = 1'000'000});
+  fixture.broker.append(kT0, 100);
+  ASSERT_TRUE(fixture.backend->assign({kT0, kT1}));
+  fixture.prefetch();
+  fixture.broker.append(kT1, 1);
+  access.pause(kT0);
+  EXPECT_GT(access.discardFetched(kT0), 0);
+  EXPECT_EQ(fixture.poll(), std::vector<std::int64_t>{0});
 }
 
 }  // namespace

@@ -47,15 +47,16 @@ void ParallelAccess::limitFetches(FetchBudget::Settings settings) {
 
 ParallelAccess::BudgetStatus ParallelAccess::setRoom(std::int64_t bytes) {
   BudgetStatus status;
+  bool canGrant = false;
   {
     const MutexLock lock(shared_.mutex);
     FetchBudget& budget = *shared_.subscriptions.fetchBudget();
     budget.setRoom(bytes);
     status.isExceeded = budget.isExceeded();
-    status.hasWaiters = budget.hasWaiters();
-    status.lacksRoom = status.hasWaiters && !budget.canGrant();
+    canGrant = budget.canGrant();
+    status.lacksRoom = budget.hasWaiters() && !canGrant;
   }
-  if (status.hasWaiters && !status.lacksRoom) consumer_.collector_.continueFetching();
+  if (canGrant) consumer_.collector_.continueFetching();
   return status;
 }
 
@@ -76,6 +77,7 @@ void ParallelAccess::resume(const TopicPartitions& partitions) {
       PartitionState* state = shared_.subscriptions.partitions().edit(partition);
       if (state == nullptr) continue;
       state->paused = false;
+      state->catchUpOffset = -1;  // after a discard, the same offset may need a catch-up again
       shared_.fetched.unpark(state->name.get());
     }
     shared_.fetcherHeld = true;  // the partitions have left their sessions
@@ -84,16 +86,18 @@ void ParallelAccess::resume(const TopicPartitions& partitions) {
 }
 
 std::int64_t ParallelAccess::discardFetched(const TopicPartition& partition) {
-  const MutexLock lock(shared_.mutex);
-  PartitionState* state = shared_.subscriptions.partitions().edit(partition);
-  // A partition that is revoked, or is waiting for its position, has no offset to fetch from again.
-  if (state == nullptr || !state->paused || !state->hasPosition()) return 0;
-  const auto bytes = static_cast<std::int64_t>(state->bufferedBytes);
-  // refetch() would also forget a lookup that is under way.
-  if (bytes == 0) return 0;
-  SubscriptionState::refetch(*state);
-  shared_.fetched.erase(state->name.get());
-  shared_.subscriptions.fetchBudget()->recount(*state);
+  std::int64_t bytes = 0;
+  {
+    const MutexLock lock(shared_.mutex);
+    PartitionState* state = shared_.subscriptions.partitions().edit(partition);
+    // The partition may have been revoked, or its position may have jumped. refetch() would then forget its lookup.
+    if (state == nullptr || !state->paused || state->bufferedBytes == 0) return 0;
+    bytes = static_cast<std::int64_t>(state->bufferedBytes);
+    SubscriptionState::refetch(*state);
+    shared_.fetched.erase(state->name.get());
+    shared_.subscriptions.fetchBudget()->recount(*state);
+  }
+  consumer_.collector_.continueFetching();  // no poll will find the queue
   return bytes;
 }
 

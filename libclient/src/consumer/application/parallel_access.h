@@ -39,7 +39,6 @@ class ParallelAccess {
   void limitFetches(FetchBudget::Settings settings);
   struct BudgetStatus {
     bool isExceeded = false;
-    bool hasWaiters = false;
     bool lacksRoom = false;  ///< for the first waiter
   };
   /// See FetchBudget::setRoom().

@@ -35,6 +35,8 @@ namespace {
 constexpr Millis kCatchUpDelay{10};
 /// A preferred replica that expires before its first Fetch is never read, because the leader only names it again.
 constexpr Millis kTimeToReachReplica{1000};
+/// A broker that sends nothing for this long after fetch.max.wait.ms may be frozen.
+constexpr Millis kSilenceTime{2000};
 
 /// Returns false if the broker is gone, or its replica was reassigned or is offline.
 bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMetadata& partition, client::NodeId node) {
@@ -164,11 +166,22 @@ bool Fetcher::mayBeIdle(const PartitionState& state) const noexcept {
   return state.bufferedBytes == 0 && (state.paused || !isBehind(state));
 }
 
+void Fetcher::noteFailingBrokers(TimePoint now) {
+  for (auto& [node, broker] : brokers_) {
+    const std::optional<InFlight>& request = broker.inFlight;
+    const bool isSilent = request && !request->firstBytesAt && !broker.arriving &&
+                          now - request->awaitedSince > settings_.maxWait + kSilenceTime;
+    const bool isFailing = isSilent || broker.retryAt != TimePoint();
+    // The broker's idle partitions must give up their grants, or ask for one again.
+    if (std::exchange(broker.isFailing, isFailing) != isFailing) inputs_.reset();
+  }
+}
+
 bool Fetcher::isWithinBudget(PartitionState& state, const std::optional<Route>& route) {
   // The partitions of a broker that does not respond would end up with all the grants. So they are retried without any.
-  const bool wantsFetch = route && brokers_[route->node].retryAt == TimePoint();
+  const bool wantsFetch = route && !brokers_[route->node].isFailing;
   budget_->update(state, wantsFetch);
-  if (!route || state.budget.grantedBytes == 0) return state.budget.ticket == 0;
+  if (!route || state.budget.grantedBytes == 0) return !state.budget.ticket;
 
   // A grant covers one response. Fetching ahead of it would pass the waiters.
   return !budget_->hasWaiters() || predictedOffset(brokers_[route->node], state) == state.nextFetch;
@@ -183,7 +196,7 @@ bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
 
   // A fetchable partition without a route waits for a backoff or for metadata, so the next plan must visit it again.
   // One that waits for a grant is marked when it gets that.
-  if (!route) return (!state.fetchable() || state.budget.ticket != 0) && mayBeIdle(state);
+  if (!route) return (!state.fetchable() || state.budget.ticket) && mayBeIdle(state);
 
   Broker& broker = brokers_[route->node];
   RequestedPartition requested = requestFor(broker, state, *route);
@@ -193,9 +206,8 @@ bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
   if (broker.inFlight && !wasSent) leavesOutPartitions_ = true;
 
   // Another visit is needed if no request has had this position yet, if a wrong prediction may have to be corrected, or
-  // if the next request must record a first read. A backlog also needs a grant again once its broker has recovered.
-  const bool isRetried = budget_ != nullptr && broker.retryAt != TimePoint();
-  const bool isIdle = wasSent && !isPredicted && !isRetried && state.readFrom == state.topicId && mayBeIdle(state);
+  // if the next request must record a first read.
+  const bool isIdle = wasSent && !isPredicted && state.readFrom == state.topicId && mayBeIdle(state);
   // Nothing marks an idle partition when its follower expires, so markAffected() watches that time.
   if (isIdle && route->fromReplica) replicaExpiry_ = std::min(replicaExpiry_, state.preferredUntil);
   return isIdle;
@@ -223,7 +235,7 @@ bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, Ti
 
 void Fetcher::planCatchUp(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
   const std::optional<Route> route = usableRoute(state, cluster, now);
-  if (!route || state.budget.ticket != 0) return;
+  if (!route || state.budget.ticket) return;
   Broker& broker = brokers_[route->node];
   // This inFlight is an earlier catch-up. shouldCatchUp() looks at the main fetcher's request.
   if (broker.inFlight || !shouldCatchUp(route->node, state, now)) return;
@@ -245,7 +257,7 @@ void Fetcher::checkIdlePartitions(const AssignedPartitions& partitions, const cl
     if (state.sessionNode >= 0) ++inSessions;
     if (state.isMarked) continue;
     KLAMM_CHECK(mayBeIdle(state));
-    KLAMM_CHECK((state.fetchable() && state.budget.ticket == 0) == (state.sessionNode >= 0));
+    KLAMM_CHECK((state.fetchable() && !state.budget.ticket) == (state.sessionNode >= 0));
     if (state.sessionNode < 0) continue;
 
     // The session must already ask for exactly what planPartition() would ask for.
@@ -307,6 +319,7 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
   AssignedPartitions& partitions = subscriptions.partitions();
   std::size_t buffered = 0;
   if (main_ == nullptr) {
+    if (budget_ != nullptr) noteFailingBrokers(now);
     markAffected(subscriptions, cluster, now);
     partitions.unmarkIf([&](PartitionState& state) { return planPartition(state, cluster, now); });
     if (budget_ != nullptr) {
@@ -547,8 +560,6 @@ void Fetcher::applyLostResponse(const ValidatedResponse& result, AssignedPartiti
   for (const auto& [name, state] : partitions) {
     // Fall back from an unresponsive follower to the leader.
     if (state.preferredReplica == result.lostNode) partitions.mark(state).preferredReplica = -1;
-    // The partition gives up its grant; see isWithinBudget().
-    if (state.budget.grantedBytes > 0 && state.sessionNode == result.lostNode) partitions.mark(state);
     // Large responses may be the cause, above all of a timeout. A retry of the same size could fail for ever.
     if (state.grownLimit > 0) partitions.mark(state).grownLimit = result.timedOut ? 0 : state.grownLimit / 2;
   }
@@ -643,8 +654,8 @@ bool Fetcher::isBehind(const PartitionState& state) const noexcept {
   return state.nextFetch < state.end(settings_.readCommitted);
 }
 
-/// Divides the growth budget among the partitions that have a backlog or a grown limit. All of those are marked; see
-/// mayBeIdle().
+/// Divides the growth budget among the partitions that have a backlog or a grown limit. All of those are marked,
+/// except for the backlogs under a FetchBudget, whose grants are divided instead; see mayBeIdle().
 void Fetcher::adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const {
   for (const auto& [state, sample] : samples) {
     KLAMM_CHECK(state->isMarked);  // or it would not count as a sharer

@@ -142,6 +142,7 @@ class Fetcher {
     std::optional<InFlight> arriving = {};  ///< partially received; it precedes inFlight
     TimePoint retryAt = {};                 ///< set from a failure until the next response
     RoundTripEstimate roundTrip = {};
+    bool isFailing = false;  ///< only set with a FetchBudget
     // Collected by plan().
     bool held = false;
     bool awaitsBackoff = false;  ///< its request leaves out a partition, and so must not outlast the backoff
@@ -173,6 +174,7 @@ class Fetcher {
   /// Returns the route if the partition can be fetched now.
   [[nodiscard]] std::optional<Route> usableRoute(PartitionState& state, const client::ClusterSnapshot& cluster,
                                                  TimePoint now);
+  void noteFailingBrokers(TimePoint now);
   /// Updates the partition in the FetchBudget. Returns false if the next request must leave it out.
   [[nodiscard]] bool isWithinBudget(PartitionState& state, const std::optional<Route>& route);
   /// Updates the partition in the sessions. Returns true if it is idle.

@@ -30,7 +30,7 @@ void FetchBudget::followAssignment() {
   used_ = 0;
   charged_ = 0;
   for (const auto& [name, state] : partitions_) {
-    if (state.budget.ticket != 0) waiters_.emplace(state.budget.ticket, &partitions_.mark(state));
+    if (state.budget.ticket) waiters_.emplace(*state.budget.ticket, &partitions_.mark(state));
     used_ += state.budget.charge;
     if (state.budget.charge > 0) ++charged_;
   }
@@ -88,20 +88,31 @@ void FetchBudget::recount(PartitionState& state) noexcept {
   state.budget.charge = charge;
 }
 
+void FetchBudget::stopWaiting(PartitionState& state) noexcept {
+  if (state.budget.ticket) waiters_.erase(*state.budget.ticket);
+  state.budget.ticket.reset();
+}
+
 void FetchBudget::update(PartitionState& state, bool wantsFetch) {
   followAssignment();
   BudgetAccount& account = state.budget;
   // No poll reads a paused partition, so only a jump of its position can have taken its records.
   if (state.paused && state.bufferedBytes == 0 && account.charge > 0) hasStale_ = true;
 
+  // A quiet partition's next burst must not wait for the end of the round, which can take minutes.
+  if (!hasBacklog(state)) account.nextRound = 0;
   const bool needsGrant = wantsFetch && hasBacklog(state);
   if (!needsGrant || account.grantedAt != state.nextFetch) account.grantedBytes = 0;
 
   if (!needsGrant) {
-    waiters_.erase(std::exchange(account.ticket, 0));
-  } else if (account.grantedBytes == 0 && account.ticket == 0) {
-    waiters_.emplace_hint(waiters_.end(), lastTicket_ + 1, &state);
-    account.ticket = ++lastTicket_;
+    stopWaiting(state);
+  } else if (account.grantedBytes == 0 && !account.ticket) {
+    ++lastTicket_;
+    const BudgetAccount::Ticket ticket{.round = std::max(round_, account.nextRound),
+                                       .records = state.end(settings_.readCommitted) - state.position.offset,
+                                       .number = lastTicket_};
+    waiters_.emplace(ticket, &state);
+    account.ticket = ticket;
   }
   recount(state);
 }
@@ -120,7 +131,9 @@ PartitionState* FetchBudget::grantNext() {
   PartitionState& state = partitions_.mark(*waiters_.begin()->second);
   state.budget.grantedAt = state.nextFetch;
   state.budget.grantedBytes = static_cast<std::int32_t>(grantSize(state));
-  waiters_.erase(std::exchange(state.budget.ticket, 0));
+  round_ = waiters_.begin()->first.round;
+  state.budget.nextRound = round_ + 1;
+  stopWaiting(state);
   recount(state);
   return &state;
 }

@@ -13,7 +13,7 @@ namespace klamm::consumer {
 
 /// A partition has a *backlog* if its unread records exceed its share of the ParallelConsumer's buffer. Its fetched
 /// batches then have to wait in memory, one of them decompressed. So it needs a *grant* for each fetch, which reserves
-/// that memory. The partitions get their grants in the order in which they ask. Any other partition fetches at will.
+/// that memory. Each backlog gets one grant in a *round*, the shortest first. Any other partition fetches at will.
 ///
 /// Threading: part of SubscriptionState.
 class FetchBudget {
@@ -42,7 +42,7 @@ class FetchBudget {
 
   /// Follows a change of the partition. `wantsFetch` is false if it cannot be fetched now.
   void update(PartitionState& state, bool wantsFetch);
-  /// Grants a fetch to the partition that has waited longest, marks it and returns it. Returns null if there is no such
+  /// Grants a fetch to the first waiter, marks it and returns it. Returns null if there is no such
   /// partition, or no room for it.
   [[nodiscard]] PartitionState* grantNext();
   /// Notes what a poll has learned from a batch, before the position moves past it.
@@ -53,15 +53,17 @@ class FetchBudget {
  private:
   /// Forgets the partitions that are no longer assigned.
   void followAssignment();
+  void stopWaiting(PartitionState& state) noexcept;
   [[nodiscard]] bool hasBacklog(const PartitionState& state) const noexcept;
   [[nodiscard]] const BatchSizes& expectedBatch(const PartitionState& state) const noexcept;
   [[nodiscard]] std::int64_t grantSize(const PartitionState& state) const noexcept;
 
   const Settings settings_;
   AssignedPartitions& partitions_;
-  std::optional<std::uint64_t> version_;              ///< of the assignment that the members below describe
-  std::map<std::uint64_t, PartitionState*> waiters_;  ///< by ticket
+  std::optional<std::uint64_t> version_;  ///< of the assignment that the members below describe
+  std::map<BudgetAccount::Ticket, PartitionState*> waiters_;
   std::uint64_t lastTicket_ = 0;
+  std::uint64_t round_ = 0;
   std::int64_t room_ = 0;
   std::int64_t used_ = 0;     ///< the sum of the charges
   std::int64_t charged_ = 0;  ///< the number of partitions that have a charge

@@ -3,6 +3,7 @@
 
 #include <klamm/record.h>
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -48,10 +49,19 @@ struct BatchSizes {
 
 /// What a FetchBudget knows about a partition. Threading: value type.
 struct BudgetAccount {
-  std::optional<BatchSizes> batch = {};  ///< the last one that was read
-  std::uint64_t ticket = 0;              ///< its place among the waiters, or 0
-  std::int64_t grantedAt = -1;           ///< the offset to fetch
-  std::int32_t grantedBytes = 0;         ///< 0 without a grant
+  /// A place among the waiters. The lowest goes first.
+  struct Ticket {
+    std::uint64_t round = 0;
+    std::int64_t records = 0;  ///< of the backlog
+    std::uint64_t number = 0;
+    friend auto operator<=>(const Ticket&, const Ticket&) = default;
+  };
+
+  std::optional<BatchSizes> batch;  ///< the last one that was read
+  std::optional<Ticket> ticket;
+  std::uint64_t nextRound = 0;    ///< the earliest in which it may get a grant
+  std::int64_t grantedAt = -1;    ///< the offset to fetch
+  std::int32_t grantedBytes = 0;  ///< 0 without a grant
   std::int64_t charge = 0;
 };
 
