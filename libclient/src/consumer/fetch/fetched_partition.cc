@@ -284,6 +284,7 @@ bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, d
   }
 
   out.runs.push_back(run);
+  recordCount_ = std::max<std::int64_t>(recordCount_ - run.count, 0);  // after a rewind, records are taken twice
   out.count += static_cast<std::size_t>(run.count);
   advanceTo(scanned.lastOffset + 1);
   bytesTaken_ += scanned.bytes;

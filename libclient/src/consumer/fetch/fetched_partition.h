@@ -138,7 +138,7 @@ class FetchedPartition {
   FetchedSource source_;
   std::size_t lastBatchBytes_ = 0;
   std::int64_t nextFetch_ = 0;
-  std::int64_t recordCount_ = 0;  ///< without control records
+  std::int64_t recordCount_ = 0;  ///< not taken yet, and without control records
   std::optional<BatchFingerprint> lastBatch_;
   Error error_;  ///< found after the last valid batch
   bool isBrokerError_ = false;

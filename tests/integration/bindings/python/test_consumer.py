@@ -338,3 +338,16 @@ def test_a_count_must_not_exceed_max_poll_records(member):
         with pytest.raises(errors.IllegalArgumentError, match="max.poll.records is 5"):
             consumer.poll(0, count=6)
         pytest.raises(ValueError, consumer.poll, 0, count=0)
+
+
+def test_the_markers_in_the_rest_of_a_response_do_not_count(kafka, member):
+    kafka.create_topic("u")
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        producer.init_transactions()
+        for _ in range(6):
+            with producer.transaction():
+                producer.send("u", "early")
+    with klamm.Consumer(member, ["u"]) as consumer:
+        assert len(consumer.poll(count=3)) == 3
+        with meanwhile(lambda: kafka.produce("u", ["late"])):
+            assert len(consumer.poll(count=4)) == 4
