@@ -155,6 +155,7 @@ class Driver:
         self._poller: _BlockedThread | None = None  # the last thread that began to poll
         self._forks = _native.fork_count()
         self.ignores_interruptions = False  # during a close, which only its timeout ends
+        self.is_drain_over: Condition = bool  # the exactly-once loop sets it, to end all waits some time after a stop
         self._interruptions = 0
         self._is_interruption_pending = False  # the last one has not ended a wait yet
 
@@ -216,9 +217,13 @@ class Driver:
             thread.wake()
 
     def _raise_interruption(self, seen: int) -> None:
-        if (self._is_interruption_pending or self._interruptions != seen) and not self.ignores_interruptions:
+        if self.ignores_interruptions:
+            return
+        if self._is_interruption_pending or self._interruptions != seen:
             self._is_interruption_pending = False
             raise errors.WakeupError("wakeup() interrupted the call")
+        if self.is_drain_over():
+            raise errors.KafkaTimeoutError("the last transaction did not end in time after wakeup()")
 
     def wake_soon(self) -> None:
         """Like wake(), but all calls in one turn of the loop share one pass over the waiters."""

@@ -96,7 +96,6 @@ class ProducerBackend(Backend):
         self._sent_offsets: list[tuple[TransactionLink, Positions]] = []  # of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
-        self.is_drain_over: Condition = bool  # the exactly-once loop sets it, to end its waits after a stop
         self._successors: dict[int, ProducerBackend] = {}
 
         super().__init__(config, token_callback, blocks)
@@ -459,7 +458,7 @@ class ProducerBackend(Backend):
         await driver.result(running[1])
 
     async def _await_call(self, name: str, call: Call, timeout: float) -> None:
-        await self.driver.until(lambda: call.is_done() or self.is_drain_over(), timeout)
+        await self.driver.until(call.is_done, timeout)
         if not call.is_done():
             raise errors.KafkaTimeoutError(f"{name}() continues in the background")
 

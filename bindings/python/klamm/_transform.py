@@ -44,10 +44,10 @@ class TransformLoop:
         self._drain_ends = math.inf
 
     async def run(self) -> None:
-        consumer = self._consumer
+        consumer, driver = self._consumer, self._producer.driver
         c.consumer_hold_for_transactions(consumer.handle, 1)
         try:
-            self._producer.is_drain_over = self._is_drain_over
+            driver.is_drain_over = self._is_drain_over
             with contextlib.suppress(errors.WakeupError):
                 while True:
                     await self._step()
@@ -55,7 +55,7 @@ class TransformLoop:
             with contextlib.suppress(errors.WakeupError):
                 await self._commit_resets([])
         finally:
-            self._producer.is_drain_over = bool
+            driver.is_drain_over = bool
             with contextlib.suppress(errors.KafkaError):  # the consumer may be closed
                 c.consumer_hold_for_transactions(consumer.handle, 0)
 
@@ -115,7 +115,7 @@ class TransformLoop:
         except errors.KafkaError as error:
             self._failures += not self._may_be_rebalance(error, begun)
             may_repeat = error.abortable or isinstance(error, errors.RegistryUnavailableError)
-            if not may_repeat or self._failures >= self._max_attempts:
+            if not may_repeat or self._failures >= self._max_attempts or self._is_drain_over():
                 raise
             log.warning("aborted a transaction, and will try again: %s", error)
             await self._back_off()

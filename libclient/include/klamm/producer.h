@@ -68,7 +68,7 @@ struct ProducerOptions {
 /// its callback may run before the callbacks of earlier records.
 ///
 /// Each call that waits takes a stop token, except for close(), which only its timeout ends. A stop request ends the
-/// wait within 50 ms, as a timeout would, but with the error Wakeup. It has no effect on a call that need not wait.
+/// wait within 50 ms, as a timeout would, but with WakeupException. It has no effect on a call that need not wait.
 ///
 /// If K and V are std::string_view or BytesView, a record costs one copy, into the batch, and no allocation.
 ///
@@ -113,8 +113,8 @@ class Producer {
   /// returns the metadata or throws the error. A failure is logged if you discard the future; see SendFuture.
   [[nodiscard]] SendFuture send(const Record& record) { return send(record, std::stop_token()); }
 
-  /// Like the two above, but a stop request ends the wait for metadata or memory. The record then fails with Wakeup,
-  /// and is not sent. A record that is already queued stays so.
+  /// Like the two above, but a stop request ends the wait for metadata or memory. The call then throws WakeupException,
+  /// the record is not sent, and its callback does not run. A transaction cannot commit after that.
   void send(const Record& record, SendCallback callback, const std::stop_token& stop);
   template <class = void>  // so that `{}` means no callback
   [[nodiscard]] SendFuture send(const Record& record, const std::stop_token& stop);

@@ -305,6 +305,8 @@ Status NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallba
     error = *inTransaction;
   }
 
+  // A stop needs no outage. If send() returned normally, a consumer's loop would go on and commit the record's input.
+  if (error.code() == ErrorCode::Wakeup) return fail(std::move(error));
   appender_.reportFailure(record, callback, error);
   return {};
 }

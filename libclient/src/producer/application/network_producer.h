@@ -92,8 +92,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Status enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
                                SendMode mode, const Error& refusal);
   [[nodiscard]] bool queuesInCallback(const detail::BytesRecord& record, const Error& refusal);
-  /// Fails a record that was neither appended nor queued. If its transaction has ended, returns an error instead of
-  /// calling the callback.
+  /// Fails a record that was neither appended nor queued. If its transaction has ended or a stop has interrupted it,
+  /// returns an error instead of calling the callback.
   [[nodiscard]] Status failRecord(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
                                   Error refusal);
   /// Returns true if the transaction accepts no more records. Always false without transactional.id.

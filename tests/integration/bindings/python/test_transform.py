@@ -244,11 +244,14 @@ def test_the_loop_refuses_automatic_commits_and_uncommitted_input(
             klamm.consume_transform_produce(consumer, producer, print)
 
 
-def test_the_loop_gives_up_a_frozen_broker_after_a_wakeup(kafka, member, monkeypatch):
+@pytest.mark.parametrize("send", [None, "send", "send_and_wait"])
+def test_the_loop_gives_up_a_frozen_broker_after_a_wakeup(kafka, member, monkeypatch, send):
     def freeze(record):
         if record.offset == 0:
             kafka.pause(1)
             consumer.wakeup()
+        if send:
+            getattr(producer, send)("out", record.value)
 
     monkeypatch.setattr("klamm._transform._DRAIN_TIMEOUT", 0.05)
     writing = kafka.client_config() | {"transactional.id": "x", "max.block.ms": 3_600_000}

@@ -141,12 +141,10 @@ TEST_F(Stop, EndsEachWaitOfAProducerAndDropsOnlyTheRecordsThatWereNotQueued) {
   expectStopEnds([&](const auto& stop) { queued.get(stop); });
   expectStopEnds([&](const auto& stop) { producer.flush(stop); });
   expectStopEnds([&](const auto& stop) { (void)producer.partitionsFor("other", stop); });
-  expectStopEnds([&](const auto& stop) { producer.send({.topic = "other", .value = "no metadata"}, stop).get(); });
-  expectStopEnds([&](const auto& stop) { producer.send({.topic = "t", .value = large}, stop).get(); });
+  expectStopEnds([&](const auto& stop) { producer.send({.topic = "other", .value = "no metadata"}, nullptr, stop); });
+  expectStopEnds([&](const auto& stop) { (void)producer.send({.topic = "t", .value = large}, stop); });
   expectStopEnds([&](const auto& stop) {
-    Error result;
-    producer.send({.topic = "t", .value = large}, [&](const auto&, const Error& error) { result = error; }, stop);
-    throwError(result);
+    producer.send({.topic = "t", .value = large}, [](const auto&, const Error&) { ADD_FAILURE(); }, stop);
   });
 
   cluster_.resume(1);
@@ -161,7 +159,7 @@ TEST_F(Stop, EndsAForward) {
   const auto records = consumer.poll(60s);
   Producer<Text, Text> producer(config());
   cluster_.pause(1);
-  expectStopEnds([&](const auto& stop) { producer.forward(records[0], "other", {}, stop).get(); });
+  expectStopEnds([&](const auto& stop) { (void)producer.forward(records[0], "other", {}, stop); });
   consumer.close(0s);
 }
 
@@ -192,7 +190,7 @@ TEST_F(Stop, ATransactionDoesNotCommitWithoutARecordWhoseSendWasStopped) {
   producer.initTransactions();
   producer.beginTransaction();
   cluster_.pause(1);
-  producer.send({.topic = "other", .value = "no metadata"}, nullptr, stopped());
+  EXPECT_THROW(producer.send({.topic = "other", .value = "no metadata"}, nullptr, stopped()), WakeupException);
   cluster_.resume(1);
   EXPECT_THROW(producer.commitTransaction(), TransactionAbortableException);
 }
