@@ -389,7 +389,10 @@ class Client[C: Backend]:
 
         Java has no counterpart. Raises nothing.
         """
-        backend = self._use()
+        try:
+            backend = self._use()
+        except errors.IllegalStateError as error:  # a transactional producer in a forked child
+            return Health(str(error))
         handle = backend._handle  # keeps the native client alive if another thread closes it
         if handle is None or backend.is_closing:
             return Health(str(backend.closed_error()))

@@ -61,8 +61,8 @@ struct TransformOptions {
 /// Blocks until `options.stop` is requested or Consumer::wakeup() is called. If `transform` throws, the loop aborts,
 /// rewinds and rethrows, and you may call it again. After any KafkaException other than
 /// RecordDeserializationException, close both clients. The next run resumes after the last committed transaction.
-/// A WakeupException from `transform` also aborts and rewinds, but the loop then returns. Its sends can wait for metadata or
-/// memory. Neither wakeup() nor `options.stop` ends that wait, so pass the stop token to them too.
+/// A WakeupException from `transform` also aborts and rewinds, but the loop then returns. Its sends can wait for
+/// metadata or memory. Neither wakeup() nor `options.stop` ends that wait, so pass the stop token to them too.
 template <class InKey, class InValue, class OutKey, class OutValue,
           std::invocable<const ConsumerRecord<InKey, InValue>&> Transform>
 void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey, OutValue>& producer,

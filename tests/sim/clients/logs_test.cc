@@ -246,6 +246,37 @@ TEST_F(ClientLogs, HealthIsBadThroughoutAnOutageEvenWithoutALoggerAndThenRecover
   });
 }
 
+TEST_F(ClientLogs, HealthIsBadWhileTheBrokerRefusesEveryRecord) {
+  play([&] {
+    Writer writer(config());
+    const auto sendFor = [&](int seconds) {
+      for (int second = 0; second < seconds; ++second) {
+        send(writer);
+        world_.sleep(Seconds(1));
+      }
+    };
+    deny(Api::Produce, ErrorCode::TopicAuthorizationFailed, 8);
+    sendFor(4);
+    EXPECT_EQ(writer.health().problem, "");
+    sendFor(3);
+    EXPECT_PRED2(beginsLike, writer.health().problem, "cannot send to orders-0 for ... (TOPIC_AUTHORIZATION_FAILED)");
+    sendFor(3);
+    EXPECT_EQ(writer.health().problem, "");
+  });
+  expectWarning("cannot send to orders-0 for ...; the broker refuses the records");
+}
+
+TEST_F(ClientLogs, HealthIsBadForAMissingTopicOnlyWhileASendWaitsForIt) {
+  play([&] {
+    Writer writer(config().set("max.block.ms", 20'000));
+    writer.sendOrQueue({.topic = "ordres", .value = "x"}, [](const RecordMetadata&, const Error&) {});
+    world_.sleep(Seconds(18));
+    EXPECT_PRED2(beginsLike, writer.health().problem, "cannot find topic ordres for 1");
+    world_.sleep(Seconds(12));
+    EXPECT_EQ(writer.health().problem, "");
+  });
+}
+
 TEST_F(ClientLogs, HealthForgetsWorkThatIsNoLongerTried) {
   play([&] {
     Reader reader(config());

@@ -108,6 +108,11 @@ bool MetadataCore::touch(std::string_view topic, TimePoint now) {
   return true;
 }
 
+bool MetadataCore::isIdleSince(std::string_view topic, TimePoint since) const {
+  const auto touched = touched_.find(topic);
+  return touched != touched_.end() && touched->second - maxIdle_ < since && !topics_.contains(topic);
+}
+
 void MetadataCore::setTopics(std::vector<std::string> topics) {
   std::set<std::string, std::less<>> wanted(std::make_move_iterator(topics.begin()),
                                             std::make_move_iterator(topics.end()));

@@ -32,6 +32,8 @@ class MetadataCore {
 
   /// Returns true if the topic is new, which makes a request due immediately.
   bool touch(std::string_view topic, TimePoint now);
+  /// Returns true if only touch() keeps the topic in use, and its last call was before `since`.
+  [[nodiscard]] bool isIdleSince(std::string_view topic, TimePoint since) const;
   void setTopics(std::vector<std::string> topics);
   void setTopicIds(std::vector<Uuid> ids);
   void setAllTopics(bool all);

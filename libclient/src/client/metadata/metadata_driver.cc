@@ -268,13 +268,27 @@ void MetadataDriver::applyUpdate() {
 /// Logs the topics' errors. A topic that is being created is unknown for a moment, so a transient error causes a
 /// warning only if it lasts. Any other error is logged at once.
 void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
+  // A producer touches a topic after each update while a call waits for it, and then keeps it for metadata.max.idle.ms.
+  // One send to a missing topic must not make it unhealthy for that long.
+  const TimePoint now = loop_.now();
+  const TimePoint since = std::min(std::exchange(topicsReportedAt_, now), now - StallLog::kWarnAfter);
+  const auto isIdle = [&](const std::string& name) {
+    MutexLock lock(mutex_);
+    return core_.isIdleSince(name, since);
+  };
+
   std::string problem;
   for (const auto& [name, topic] : cluster.topics) {
+    if (topic->error != ErrorCode::None && isIdle(name)) {
+      topics_.forget(StallLog::Subject(name));
+      continue;
+    }
+
     const bool isTransient = isRetriable(topic->error);
     if (isTransient)
-      topics_.fail(StallLog::Subject(name), topic->error, loop_.now());
+      topics_.fail(StallLog::Subject(name), topic->error, now);
     else if (topic->error == ErrorCode::None)
-      topics_.succeed(StallLog::Subject(name), loop_.now());
+      topics_.succeed(StallLog::Subject(name), now);
 
     // Each refresh repeats a permanent error. Log it again only if the topic has been free of it in between.
     if (isTransient || topic->error == ErrorCode::None) {
@@ -288,7 +302,7 @@ void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
   if (problem.empty())
     clearProblem(log_, &reported_);
   else
-    reportProblem(log_, &reported_, problem, loop_.now());
+    reportProblem(log_, &reported_, problem, now);
 }
 
 void MetadataDriver::reportLeaders(const Snapshot& cluster) {

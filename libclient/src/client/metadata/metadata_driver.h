@@ -75,6 +75,7 @@ class MetadataDriver final : public Metadata {
   std::atomic<std::uint64_t> version_ = 0;
   std::atomic<std::int16_t> requestVersion_ = 0;  ///< of the last Metadata request
 
+  TimePoint topicsReportedAt_ = {};
   StallLog updates_{log_, {.activity = "update"}};
   StallLog topics_{log_, {.activity = "find topic", .advice = "check the name, or create the topic"}};
   Snapshot logged_;                              ///< the last one whose leaders were logged; loop thread only

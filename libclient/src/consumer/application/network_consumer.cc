@@ -282,6 +282,7 @@ Status NetworkConsumer::unsubscribe() {
   thrown.run([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
   if (!closing_.isClosed()) {  // the listener may have closed the consumer
     pollIntervalCheck_.reset();
+    clearProblem(thread_->log(), this);  // a fenced member may subscribe again
     reconciler_.leave("the consumer unsubscribed from all topics");
   }
   thrown.rethrow();
@@ -675,7 +676,10 @@ Status NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
   const detail::CancellationGuard noCancel;
   const auto takeError = [this] {
     const MutexLock lock(shared_->mutex);
-    return toStatus(shared_->takeError());
+    Error error = shared_->takeError();
+    // The member never joins again. If it was fenced in its first join, the driver has no loss to report.
+    if (error.code() == ErrorCode::FencedInstanceId) reportLastingProblem(thread_->log(), this, error.message());
+    return toStatus(std::move(error));
   };
 
   reconciler_.confirmPositions();

@@ -789,6 +789,7 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
     completer_.noteAccepted(*batch);
+    if (!refusals_.isEmpty()) refusals_.succeed(subjectOf(batch->queue), clock_.now());
     completer_.succeed(*batch, partitionResponse, actions);
     return;
   }
@@ -821,6 +822,8 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   // transaction's error instead, so that the application sees that it can abort.
   const Error dropped =
       transactions_ != nullptr && code == ErrorCode::OutOfOrderSequenceNumber ? transactions_->dropError() : Error();
+  // Nothing is retried, so without this, a producer whose records all fail would be healthy.
+  if (!retriable && !dropped) refusals_.fail(subjectOf(batch->queue), error, clock_.now());
   // After a retriable error, the batch has run out of time or retries, and the broker may have stored it.
   const Error cause = wasFoundStored ? client::errorAbout(error, "the records may have been stored") : error;
   completer_.failBatch(*batch, dropped ? dropped : completer_.describe(*batch, cause), retriable, actions);

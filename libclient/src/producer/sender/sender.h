@@ -158,6 +158,7 @@ class Sender {
   const Clock& clock_;
   const Log log_;
   client::StallLog stalls_{log_, {.activity = "send to", .advice = "records fail after delivery.timeout.ms"}};
+  client::StallLog refusals_{log_, {.activity = "send to", .advice = "the broker refuses the records"}};
   client::StallLog producerIdStalls_{log_, {.activity = "get", .advice = "enable.idempotence needs one"}};
   TransactionDriver* const transactions_;  ///< null without transactional.id
 

@@ -98,6 +98,14 @@ TEST_F(ClientHealth, StaysBadForAFencedProducer) {
   awaitProblem(fenced, "the transactional producer has failed: ");
 }
 
+TEST_F(ClientHealth, IsBadForAMemberThatIsFencedInItsFirstJoin) {
+  Consumer<Text, Text> consumer(config().set("group.id", "g").set("group.instance.id", "one"));
+  cluster_.failRequests("JoinGroup", ErrorCode::FencedInstanceId);
+  consumer.subscribe({"t"});
+  EXPECT_THROW((void)consumer.poll(60s), FencedInstanceIdException);
+  EXPECT_TRUE(consumer.health().problem.contains("FENCED_INSTANCE_ID"));
+}
+
 TEST_F(ClientHealth, DoesNotWaitForAPollOrForALogSink) {
   std::promise<void> entered;
   std::promise<void> released;
