@@ -33,7 +33,7 @@ class LargeCommit : public testing::Test {
   }
 
   const Text group_ = Text(30'000, 'g');
-  Embedded cluster_ = Embedded::start();
+  Embedded cluster_ = Embedded::start({.faultPort = 0});
   TopicPartitions partitions_;
   OffsetMap offsets_;
 };

@@ -67,7 +67,7 @@ class Stop : public testing::Test {
   }
 
   const TopicPartition partition_{"t", 0};
-  Embedded cluster_ = Embedded::start();
+  Embedded cluster_ = Embedded::start({.faultPort = 0});
 };
 
 TEST_F(Stop, EndsEachWaitOfAConsumer) {
