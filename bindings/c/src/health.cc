@@ -51,7 +51,7 @@ int32_t klamm_admin_health(klamm_admin_t* admin, klamm_health_t** health, klamm_
 }
 
 const char* klamm_health_problem(const klamm_health_t* health) {
-  if (!c::isA(health)) return "the handle is not a klamm_health_t";
+  if (!c::isA(health)) return "the handle has the wrong type or was freed";
   return health->value.isHealthy() ? nullptr : health->value.problem.c_str();
 }
 

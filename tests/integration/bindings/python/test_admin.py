@@ -279,7 +279,8 @@ def test_a_forked_child_cannot_disturb_the_client(admin):
 
 
 def test_asyncio_has_the_same_calls():
-    assert {name for name in set(dir(klamm.Admin)) ^ set(dir(klamm.aio.Admin)) if name[0] != "_"} == set()
+    different = set(dir(klamm.Admin)) ^ set(dir(klamm.aio.Admin))
+    assert {name for name in different if name[0] != "_"} == {"wakeup"}  # a task is cancelled instead
 
 
 def test_asyncio_close_waits_only_for_calls_that_are_not_cancelled(config, topic):
