@@ -1,5 +1,6 @@
 #include "consumer/application/buffered_records.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace klamm::consumer {
@@ -19,7 +20,7 @@ bool isWorthTaking(const ConsumerShared& shared, const FetchSettings& settings, 
       // These are the limits at which the Fetcher waits for the application.
       records += entry->maxRecordsLeft();
       bytes += entry->sizeInBytes();
-      if (std::cmp_greater(state->bufferedBytes, settings.partitionMaxBytes)) return true;
+      if (std::cmp_greater(state->bufferedBytes, std::max(state->grownLimit, settings.partitionMaxBytes))) return true;
       if (records >= count || std::cmp_greater_equal(bytes, settings.maxBytes)) return true;
     }
   }
