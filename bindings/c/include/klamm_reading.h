@@ -35,6 +35,7 @@ KLAMM_API int32_t klamm_range_new(klamm_consumer_t* consumer, const char* topic,
 /* Frees the range, even after its consumer. */
 KLAMM_API void klamm_range_free(klamm_range_t* range);
 /* Like klamm_consumer_poll(), but gets only records of the range. The first call replaces the consumer's assignment.
+ * Until the range is complete or the assignment changes, the consumer refuses to poll or to commit its positions.
  * The consumer's descriptor announces the records. It does not announce the lookups before them or the range's timeout,
  * so an event loop needs a timer too. klamm_consumer_put_back() works on the last result. */
 KLAMM_API int32_t klamm_range_poll(klamm_range_t* range, int64_t timeout_ms, klamm_records_t** records,

@@ -2,10 +2,11 @@
 
 import asyncio
 import datetime
+import threading
 from collections.abc import AsyncIterator, Iterator, Sequence
 from typing import Any
 
-from . import _arguments, _library, _native
+from . import _arguments, _library, _native, errors
 from . import _c as c
 from ._client import Backend
 from ._driver import run
@@ -49,11 +50,26 @@ class RangeReader:
         name, limit = _arguments.text("topic", topic), _arguments.millis("timeout", timeout)
         self._range = _library.create("range", c.range_new, backend.handle, name, options, limit)
         self._backend, self._reader, self._decoder = backend, reader, reader._decoder
+        self.cursor = reader.cursor
+        self._refilling = threading.Lock()
+        self._polled: Handle | None = None  # is kept here, because Ctrl-C could discard a return value
         self._taken: Sequence[ConsumerRecord] = ()  # from the library, but neither in `ready` nor put back
         self.ready: Iterator[ConsumerRecord[Any, Any]] = iter(())
 
+    def raise_interruption(self) -> None:
+        """Call it if the cursor `is_interrupted`, so that a slow loop does not go through all of `ready` first."""
+        self._reader.raise_wakeup()
+        raise self._backend.closed_error()
+
     async def refill(self) -> bool:
         """Puts more records into `ready`. Returns false if the range is complete."""
+        # A second call would replace the records of the first.
+        if self._refilling.locked():
+            raise errors.ConcurrentModificationError("another task or thread is waiting for the records of this range")
+        with self._refilling:
+            return await self._refill()
+
+    async def _refill(self) -> bool:
         backend, reader, pause = self._backend, self._reader, _PAUSES[0]
         if not backend.blocks:
             await asyncio.sleep(0)  # with a backlog, nothing else waits, and the other tasks would starve
@@ -62,8 +78,9 @@ class RangeReader:
             backend.driver.mailbox.dispatch(False)
             self._put_back(handle)
             reader.raise_wakeup()
-            polled = _library.create("records", c.range_poll, self._range, 0)
-            self._taken = _native.records_at(polled.address)
+            self._polled = Handle("records")
+            c.range_poll(self._range, 0, self._polled.out)
+            self._convert()
             if self._taken and await self._hand_out(handle):
                 return True
             if not c.range_is_complete(self._range):
@@ -95,7 +112,12 @@ class RangeReader:
                 return
             records.append(record)
 
+    def _convert(self) -> None:
+        if self._polled:
+            self._taken, self._polled = _native.records_at(self._polled.address), None
+
     def _put_back(self, handle: Handle) -> None:
+        self._convert()
         if self._taken:
             c.consumer_put_back(handle, _library.partition_list(first_offsets(self._taken)))
             self._taken = ()
@@ -108,9 +130,15 @@ class Range[K, V]:
         self._reader = reader
 
     def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
+        reader, cursor = self._reader, self._reader.cursor
         while True:
-            yield from self._reader.ready
-            if not run(self._reader.refill()):
+            ready = reader.ready
+            for record in ready:
+                yield record
+                if cursor.is_interrupted:
+                    reader.raise_interruption()
+            # Another loop over this range may have refilled it meanwhile.
+            if ready is reader.ready and not run(reader.refill()):
                 return
 
 
@@ -124,6 +152,8 @@ class AsyncRange[K, V]:
         return self
 
     async def __anext__(self) -> ConsumerRecord[K, V]:
+        if self._reader.cursor.is_interrupted:
+            self._reader.raise_interruption()
         while True:
             for record in self._reader.ready:
                 return record

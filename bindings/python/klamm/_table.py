@@ -185,6 +185,7 @@ class Table[K = bytes, V = bytes](TableBase[K, V], BlockingClient[TableBackend])
         """Stops following and frees the records. Waits for no broker. The calls that are waiting raise ClosedError."""
         run(self._backend.close())
 
+    wakeup = plain(TableBackend.wakeup)
     wait_until_caught_up = blocking(TableBackend.wait_until_caught_up)
 
 

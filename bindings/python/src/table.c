@@ -3,7 +3,7 @@
 #include "failure.h"
 #include "record.h"
 
-/* Keeps the GIL, because the table's thread holds its lock only while it applies one poll, and never needs the GIL. */
+/* Keeps the GIL, because a thread that holds the table's lock only works on memory, and never needs the GIL. */
 static PyObject* table_get(PyObject* Py_UNUSED(module), PyObject* arguments) {
   unsigned long table = 0;
   const char* key = NULL;

@@ -10,6 +10,7 @@
 #include <klamm/exceptions.h>
 #include <klamm/range_options.h>
 
+#include <atomic>
 #include <cstddef>
 #include <iterator>
 #include <memory>
@@ -33,11 +34,12 @@ namespace klamm {
 /// - WakeupException after a stop request or Consumer::wakeup().
 /// - The exceptions of Consumer::poll(). Seek past a record that cannot be deserialized, as you would there.
 ///
-/// After an exception or a `break`, another loop over the same object continues with the next record. A record is valid
-/// until the loop moves on; copy it to keep it.
+/// After a `break` or an exception, another loop over the same object continues with the next record, unless its stop
+/// was requested. A record is valid until the loop moves on; copy it to keep it.
 ///
-/// The first loop replaces the consumer's assignment, and pauses each partition at its end. When the range is complete,
-/// they are resumed, so that poll() continues from there. Until then, do not poll or assign.
+/// The first loop replaces the consumer's assignment. Until the range is complete, poll() and a commit without
+/// arguments throw IllegalStateException, so use commitSync(record). Then poll() continues with each partition's first
+/// record past the range. To give up a range, call assign() or unsubscribe(), or loop over another one.
 ///
 /// Threading: the consumer's thread. Do not use it after the consumer is destroyed.
 template <class K, class V>
@@ -72,7 +74,8 @@ class RecordRange {
       : backend_(std::move(backend)),
         deserializers_(std::move(deserializers)),
         interceptors_(std::move(interceptors)),
-        stop_(std::move(stop)) {}
+        stop_(std::move(stop)),
+        isWoken_(&backend_->wakeupFlag()) {}
 
   /// Blocks until there is a record or the range is complete, as does each step of the iterator.
   [[nodiscard]] Iterator begin() {
@@ -84,6 +87,9 @@ class RecordRange {
  private:
   void advance() {
     if (left_ > 1) [[likely]] {
+      // A slow loop would otherwise go through all records of a poll before it stops.
+      if (isWoken_->load(std::memory_order_relaxed) || stop_.stop_requested()) [[unlikely]]
+        throwIfError(backend_->takeInterruption(stop_));
       --left_;
       ++at_;
       return;
@@ -97,6 +103,7 @@ class RecordRange {
   detail::Deserializers<K, V> deserializers_;
   std::shared_ptr<detail::ConsumerInterceptors<K, V>> interceptors_;
   std::stop_token stop_;
+  const std::atomic<bool>* isWoken_;
   ConsumerRecords<K, V> records_;
   Position at_ = {};
   std::size_t left_ = 0;  ///< of records_, including the one at at_

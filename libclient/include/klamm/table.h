@@ -52,10 +52,10 @@ struct TableOptions {
 /// It takes a consumer's configuration, but ignores the keys for groups and commits. It always reads from the
 /// beginning with read_committed, and never creates the topic.
 ///
-/// Reads never see a table that is partly loaded: they throw IllegalStateException until it has caught up once. While
-/// the cluster is unreachable, or the table is loading again after a truncation, they return the last known values.
-/// If the topic is deleted, or the consumer fails as with TopicAuthorizationException, they throw that error until the
-/// table has caught up again. After close() and in a forked child, they throw IllegalStateException.
+/// Reads never see a table that is partly loaded: they throw IllegalStateException until it has caught up once. They
+/// return the last known values while the cluster is unreachable, and while the table loads a log that was truncated
+/// or replaced. If it finds the topic missing, or its consumer fails as with TopicAuthorizationException, they throw
+/// that error until it has caught up again. After close() and in a forked child, they throw IllegalStateException.
 ///
 /// Threading: thread-safe.
 template <class K, class V>
@@ -75,7 +75,7 @@ class Table {
   void waitUntilCaughtUp(std::optional<Timeout> timeout = {}, const std::stop_token& stop = {}) {
     throwIfError(backend_->waitUntilCaughtUp(timeout, stop));
   }
-  /// Returns true if reads work. Never blocks.
+  /// Returns true if reads work. Like them, it waits for no broker.
   [[nodiscard]] bool isReady() const { return backend_->checkReadable().has_value(); }
 
   /// Returns a key's value, or std::nullopt if the table does not have the key. If the value cannot be deserialized,
@@ -88,7 +88,8 @@ class Table {
 
   /// Returns the metrics of the table's consumer.
   [[nodiscard]] Metrics metrics() const { return valueOrThrow(backend_->metrics()); }
-  /// Says whether reads work and the table follows its topic, like Consumer::health(). Never blocks.
+  /// Says whether reads work and the table follows its topic, like Consumer::health(). A table that has not caught up
+  /// for a minute, or for reloadAfter if that is less, is unhealthy. Waits for no broker.
   [[nodiscard]] Health health() const { return backend_->health(); }
   /// Stops following, ends the waits and frees the records. Waits for no broker. The destructor calls it.
   void close() {

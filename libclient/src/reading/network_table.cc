@@ -19,7 +19,8 @@ namespace {
 Config tableConfig(const Config& given) {
   Config config;
   for (const auto& [name, value] : given.properties()) {
-    if (!name.starts_with("group.")) config.setUnchecked(name, value);
+    // The strategy may name an assignor that only the service's consumer has.
+    if (!name.starts_with("group.") && name != "partition.assignment.strategy") config.setUnchecked(name, value);
   }
   if (given.hasLogger()) config.setLogger(given.logSink(), given.logThreshold());
   config.setOAuthBearerTokenCallback(given.oauthBearerTokenCallback());
@@ -65,8 +66,9 @@ class NetworkTable final : public detail::TableBackend {
   [[nodiscard]] Health health() const override {
     // The consumer's problem comes first, because it says why the table is still loading.
     if (Health health = consumer_->health(); !health.isHealthy()) return health;
-    const Status readable = checkReadable();
-    return {.problem = readable ? std::string() : readable.error().message()};
+    if (const Status readable = checkReadable(); !readable) return {.problem = readable.error().message()};
+    const MutexLock lock(shared_.mutex);
+    return {.problem = shared_.whyLagging};
   }
 
   Status waitUntilCaughtUp(std::optional<Millis> timeout, const std::stop_token& stop) override;

@@ -8,24 +8,27 @@ namespace klamm::reading {
 namespace {
 
 /// Calls `visit(part, skipped)` for each stretch of `run` that is in the range, until it returns false. `skipped` is
-/// the number of records in `run` before that stretch.
+/// the number of records in `run` before that stretch. Returns the first offset that is too late, or else `end`.
 template <class Visit>
-void forEachPart(const RangeFilter& filter, std::int64_t end, const detail::RecordRun& run, Visit visit) {
+std::int64_t forEachPart(const RangeFilter& filter, std::int64_t end, const detail::RecordRun& run, Visit visit) {
   detail::RecordRun part = run;
   part.count = 0;
+  std::int64_t firstLate = end;
   const std::byte* at = run.first;
   for (std::int32_t index = 0; index < run.count; ++index) {
     const detail::RawRecord record = detail::decodeRecord(run, at);
+    if (record.timestamp > filter.lastTime) firstLate = std::min(firstLate, record.offset);
     if (record.offset < end && record.timestamp >= filter.firstTime && record.timestamp <= filter.lastTime) {
       if (part.count == 0) part.first = at;
       ++part.count;
     } else if (part.count > 0) {
-      if (!visit(part, index - part.count)) return;
+      if (!visit(part, index - part.count)) return firstLate;
       part.count = 0;
     }
     at = record.end;
   }
   if (part.count > 0) visit(part, run.count - part.count);
+  return firstLate;
 }
 
 }  // namespace
@@ -35,7 +38,7 @@ std::int64_t RangeFilter::endOf(const TopicPartition& partition) const {
   return end == ends.end() ? 0 : end->second;
 }
 
-void RangeFilter::select(detail::FetchedRecords& polled, detail::FetchedRecords& out) const {
+void RangeFilter::select(detail::FetchedRecords& polled, detail::FetchedRecords& out) {
   const bool takesAllTimes = firstTime == RangeFilter().firstTime && lastTime == RangeFilter().lastTime;
   out.partitions = polled.partitions;
   out.owners.swap(polled.owners);
@@ -52,12 +55,14 @@ void RangeFilter::select(detail::FetchedRecords& polled, detail::FetchedRecords&
       partition.count += static_cast<std::size_t>(part.count);
       return true;
     };
+    std::int64_t late = end;
     for (const detail::RecordRun& run : runs) {
       if (takesAllTimes && partition.next.offset <= end)
         keep(run, 0);
       else
-        forEachPart(*this, end, run, keep);
+        late = std::min(late, forEachPart(*this, end, run, keep));
     }
+    if (late < end) firstLate.try_emplace(*partition.partition, late);
     partition.runCount = out.runs.size() - partition.firstRun;
     out.count += partition.count;
     if (partition.next.offset > end) partition.next = {.offset = end};

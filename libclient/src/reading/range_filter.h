@@ -19,11 +19,12 @@ struct RangeFilter {
   ReadEnds::Offsets ends = {};
   std::int64_t firstTime = std::numeric_limits<std::int64_t>::min();
   std::int64_t lastTime = std::numeric_limits<std::int64_t>::max();
+  ReadEnds::Offsets firstLate = {};  ///< the first record that select() has dropped as later than `lastTime`
 
   /// Returns 0 for a partition that is not part of the range.
   [[nodiscard]] std::int64_t endOf(const TopicPartition& partition) const;
   /// Replaces `out` with the records of `polled` that are in the range, and moves their owners there.
-  void select(detail::FetchedRecords& polled, detail::FetchedRecords& out) const;
+  void select(detail::FetchedRecords& polled, detail::FetchedRecords& out);
 };
 
 /// Passes only the records of the range to the application's decoder, so that a bad record outside it throws nothing.

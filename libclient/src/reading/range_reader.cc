@@ -2,7 +2,7 @@
 // then assigns the partitions and polls.
 //
 // Invariants:
-// - No position stays past its partition's end, because a commit would then skip records that nobody has seen.
+// - Once the range is complete, no position is past a later record, because a commit would skip that record.
 // - A partition is paused only at the start of the next poll. Until then, a binding may put its records back.
 
 #include <klamm/detail/range_backend.h>
@@ -46,6 +46,11 @@ class RangeReader final : public detail::RangeBackend {
 
   Status poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) override;
   [[nodiscard]] bool isComplete() const noexcept override { return isComplete_; }
+  [[nodiscard]] const std::atomic<bool>& wakeupFlag() const noexcept override { return access_.wakeupFlag(); }
+  Status takeInterruption(const std::stop_token& stop) override {
+    if (stop.stop_requested()) return fail(ErrorCode::Wakeup, "a stop was requested before the range's end");
+    return access_.takeWakeup();
+  }
 
  private:
   /// Does the work that needs no waiting. Returns true if a position has advanced, or the range is complete.
@@ -77,7 +82,7 @@ Status RangeReader::poll(Millis timeout, detail::SharedResult& out, const detail
   const TimePoint deadline = after(access_.clock().now(), timeout);
 
   while (!isComplete_) {
-    if (options.stop.stop_requested()) return fail(ErrorCode::Wakeup, "a stop was requested before the range's end");
+    KLAMM_TRY(takeInterruption(options.stop));
     const std::uint64_t seen = access_.changes();
     const auto idleSince = std::exchange(idleSince_, std::nullopt);  // a caller that goes on after an error gets time
     KLAMM_TRY_ASSIGN(const bool hasAdvanced, step(out, options));
@@ -110,11 +115,18 @@ Result<bool> RangeReader::step(detail::SharedResult& out, const detail::PollOpti
     if (!isFound) return false;
     KLAMM_TRY(assignPartitions());
     ends_.emplace(access_, filter_.ends);
+    access_.openRange(this, topic_);
   }
+  if (!access_.isOpen(this))
+    return fail(ErrorCode::IllegalState, "cannot continue the range, because the consumer has a new assignment");
 
   KLAMM_TRY(pauseFinished(*ends_));
   if (!ends_->areReached()) return takeRecords(out, options);
+
+  // A range that ends at a time has passed later records, which the next poll or commit must not skip.
+  for (const auto& [partition, offset] : filter_.firstLate) KLAMM_TRY(consumer_.seek(partition, {.offset = offset}));
   KLAMM_TRY(consumer_.resume(lookup_.partitions()));
+  access_.closeRange();
   isComplete_ = true;
   return true;
 }
@@ -122,7 +134,7 @@ Result<bool> RangeReader::step(detail::SharedResult& out, const detail::PollOpti
 Status RangeReader::dropAssignment() {
   KLAMM_TRY(consumer_.unsubscribe());
   // The descriptor for event loops stays readable until one poll has failed, and a loop would spin during the lookup.
-  static_cast<void>(consumer_.poll(Millis(0), polled_));
+  static_cast<void>(access_.pollNow(polled_));
   return {};
 }
 
@@ -157,11 +169,7 @@ Result<bool> RangeReader::takeRecords(detail::SharedResult& out, detail::PollOpt
   RangeDecoder decoder(filter_, options.decoder);
   if (options.decoder != nullptr) options.decoder = &decoder;
   if (!result_ || !result_->hasOneHolder()) result_ = detail::SharedResult(new detail::PollResult);
-  polled_.partitions.clear();
-  polled_.runs.clear();
-  polled_.owners.clear();
-  polled_.count = 0;
-  KLAMM_TRY(consumer_.poll(Millis(0), polled_, options));
+  KLAMM_TRY(access_.pollNow(polled_, options));
   if (polled_.partitions.empty()) return false;
 
   for (const detail::PartitionRun& run : polled_.partitions) {

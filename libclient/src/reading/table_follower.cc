@@ -14,6 +14,8 @@ namespace {
 
 /// A round costs two small requests, and finds new partitions much sooner than metadata.max.age.ms would.
 constexpr std::chrono::seconds kRoundInterval{5};
+/// A longer lag is a problem. This is how long a transaction may stay open by default.
+constexpr std::chrono::minutes kLongestLag{1};
 /// Limits how late a timer or a waiter's timeout is noticed.
 constexpr Millis kFollowerTick{100};
 
@@ -44,7 +46,9 @@ void TableFollower::run() noexcept {
         ending = consumer_.subscription().error_or(Error());
         if (!ending) onError(stepped.error());
       }
-      expireWaiters(access_.clock().now());
+      const TimePoint now = access_.clock().now();
+      expireWaiters(now);
+      if (now >= checkLagAt_) checkLag(now);
     }
   } catch (const std::exception& thrown) {
     loading_.reset();  // memory has probably run out
@@ -126,11 +130,7 @@ Status TableFollower::onFound(const TopicLookup& found) {
 
 Result<bool> TableFollower::applyRecords() {
   if (assigned_.partitionCount == 0) return false;
-  polled_.partitions.clear();
-  polled_.runs.clear();
-  polled_.owners.clear();
-  polled_.count = 0;
-  KLAMM_TRY(consumer_.poll(Millis(0), polled_));
+  KLAMM_TRY(access_.pollNow(polled_));
 
   std::size_t keyless = 0;
   if (loading_) {
@@ -164,6 +164,7 @@ void TableFollower::finishRound() {
     const MutexLock lock(shared_.mutex);
     if (loading_) shared_.rows.swap(loading_);
     shared_.failure = {};
+    shared_.whyLagging.clear();
   }
   loading_.reset();
   caughtUpAt_ = now;
@@ -219,6 +220,21 @@ void TableFollower::expireWaiters(TimePoint now) {
       return true;
     });
   }
+}
+
+/// Behind a hanging transaction all fetches succeed, so the consumer would report nothing.
+void TableFollower::checkLag(TimePoint now) {
+  checkLagAt_ = now + std::chrono::seconds(1);
+  const auto lag = std::chrono::duration_cast<Millis>(access_.clock().bootTime() - caughtUpAt_);
+  if (caughtUpAt_ == BootTime() || lag <= std::min<Millis>(kLongestLag, reloadAfter_)) return;
+  const std::string problem =
+      formatted("the table of topic '{}' has not caught up for {} s: {}", topic_, lag.count() / 1000, whyPending());
+  bool isNew = false;
+  {
+    const MutexLock lock(shared_.mutex);
+    isNew = std::exchange(shared_.whyLagging, problem).empty();
+  }
+  if (isNew) access_.log().warn("{}", problem);
 }
 
 std::string TableFollower::whyPending() const {

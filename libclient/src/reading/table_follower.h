@@ -40,6 +40,7 @@ class TableFollower {
   void onError(const Error& error);
   void loadAgain(const std::string& reason);
   void expireWaiters(TimePoint now);
+  void checkLag(TimePoint now);
   [[nodiscard]] std::string whyPending() const;
 
   consumer::NetworkConsumer& consumer_;
@@ -56,6 +57,7 @@ class TableFollower {
   std::optional<ReadEnds> ends_;
   TimePoint lookUpAt_ = {};
   TimePoint resumeAt_ = {};  ///< the end of the backoff after an error
+  TimePoint checkLagAt_ = {};
   BootTime caughtUpAt_ = {};
   Error lastError_;  ///< since the last round that has ended
   bool hasWarnedOfNullKey_ = false;

@@ -5,6 +5,7 @@
 
 #include <list>
 #include <optional>
+#include <string>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -25,6 +26,7 @@ struct TableShared {
   std::optional<TableRows> rows KLAMM_GUARDED_BY(mutex);  ///< absent until the first load is complete
   Error failure KLAMM_GUARDED_BY(mutex);                  ///< reads fail with it until the table catches up
   Error ending KLAMM_GUARDED_BY(mutex);                   ///< the table is closed or its thread has failed
+  std::string whyLagging KLAMM_GUARDED_BY(mutex);         ///< set while the last round is too long ago
   std::list<TableWaiter> newWaiters KLAMM_GUARDED_BY(mutex);
 };
 

@@ -8,7 +8,9 @@
 #include <klamm/range_options.h>
 #include <klamm/result.h>
 
+#include <atomic>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 namespace klamm::detail {
@@ -22,6 +24,11 @@ class KLAMM_EXPORT RangeBackend {
   virtual Status poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
   /// Returns true once a poll without records has found that none is left.
   [[nodiscard]] virtual bool isComplete() const noexcept = 0;
+
+  /// Is true while the consumer's wakeup() is pending. A loop can afford to read it for each record.
+  [[nodiscard]] virtual const std::atomic<bool>& wakeupFlag() const noexcept = 0;
+  /// Fails with Wakeup after a stop request or a wakeup().
+  virtual Status takeInterruption(const std::stop_token& stop) = 0;
 };
 
 /// Creates the backend. Fails if the options are invalid, or if the consumer subscribes or commits automatically.

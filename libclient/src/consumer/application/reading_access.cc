@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/errors/cause.h"
+#include "consumer/common/scope_exit.h"
 
 namespace klamm::consumer {
 namespace {
@@ -80,17 +81,32 @@ Error ReadingAccess::timeout(std::string description) const {
   return consumer_.link_.withCause({ErrorCode::RequestTimedOut, std::move(description)});
 }
 
+void ReadingAccess::openRange(const void* range, const std::string& topic) {
+  consumer_.openRange_ = range;
+  // If retention overtakes the range, "latest" would move it to its end, and it would pass for complete.
+  const ResetPolicy::Kind reset = settings().reset.kind;
+  if (reset == ResetPolicy::Kind::None || reset == ResetPolicy::Kind::Unset) return;
+  const MutexLock lock(shared_.mutex);
+  shared_.subscriptions.alwaysResetToEarliest(topic);
+}
+
+Status ReadingAccess::pollNow(detail::FetchedRecords& out, const detail::PollOptions& options) {
+  out.partitions.clear();
+  out.runs.clear();
+  out.owners.clear();
+  out.count = 0;
+  const void* const range = std::exchange(consumer_.openRange_, nullptr);
+  const ScopeExit reopen([this, range] { consumer_.openRange_ = range; });
+  return consumer_.poll(Millis(0), out, options);
+}
+
 std::uint64_t ReadingAccess::changes() const {
   const MutexLock lock(shared_.mutex);
   return shared_.changes;
 }
 
 Status ReadingAccess::waitForChange(std::uint64_t seen, TimePoint deadline, const std::stop_token& stop) {
-  const std::stop_callback onStop(stop, [this] {
-    const MutexLock lock(shared_.mutex);
-    shared_.notify();
-  });
-  return consumer_.link_.waitForChange(seen, deadline);
+  return consumer_.link_.waitForChange(seen, deadline, stop);
 }
 
 }  // namespace klamm::consumer

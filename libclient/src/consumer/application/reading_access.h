@@ -1,6 +1,7 @@
 #pragma once
 // What a table or a range needs from its consumer, beyond the calls that any application has.
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -53,9 +54,20 @@ class ReadingAccess {
   /// Returns a timeout with this description and the last connection failure.
   [[nodiscard]] Error timeout(std::string description) const;
 
+  /// Reserves the consumer for a range, until closeRange(), assign() or unsubscribe(). Meanwhile it refuses other polls
+  /// and commits of its positions, and a reset in `topic` skips no record that the log still has.
+  void openRange(const void* range, const std::string& topic);
+  [[nodiscard]] bool isOpen(const void* range) const noexcept { return consumer_.openRange_ == range; }
+  void closeRange() { consumer_.closeRange(); }
+  /// Replaces `out` with the records that are ready. Works during a range too.
+  [[nodiscard]] Status pollNow(detail::FetchedRecords& out, const detail::PollOptions& options = {});
+
+  /// Is true while a wakeup() is pending.
+  [[nodiscard]] const std::atomic<bool>& wakeupFlag() const noexcept { return shared_.wakeupRequested; }
+  [[nodiscard]] Status takeWakeup() { return consumer_.link_.takeWakeup(); }
   /// Returns a count that grows with each result of a lookup or fetch.
   [[nodiscard]] std::uint64_t changes() const;
-  /// Waits until that count differs from `seen`, the deadline passes or `stop` is requested. Fails after a wakeup().
+  /// Waits until that count differs from `seen`, or the deadline passes. Fails after a wakeup or a stop.
   [[nodiscard]] Status waitForChange(std::uint64_t seen, TimePoint deadline, const std::stop_token& stop = {});
 
  private:

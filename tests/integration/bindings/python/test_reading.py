@@ -11,7 +11,7 @@ import pytest
 from klammtest.run import run
 
 import klamm
-from klamm import errors
+from klamm import _native, errors
 
 
 def at(millis):
@@ -114,6 +114,14 @@ def test_closing_a_table_ends_another_threads_wait(config, caplog):
     assert isinstance(waiting.exception(), errors.ClosedError)
 
 
+def test_a_wakeup_ends_the_wait_for_a_table(config):
+    with klamm.Table(config, "tt") as table:
+        threading.Timer(0.05, table.wakeup).start()
+        with pytest.raises(errors.WakeupError):
+            table.wait_until_caught_up(60)
+        assert not table.health().is_healthy
+
+
 async def test_an_asyncio_table_waits_for_schemas_without_blocking_the_loop(config):
     keys, numbers = Slow(), Slow()
     async with klamm.aio.Table(config, "t", key_serializer=keys, value_deserializer=numbers) as table:
@@ -159,6 +167,46 @@ def test_a_range_takes_offsets_and_times(config):
             list(consumer.read("tt"))
         with pytest.raises(TypeError, match="an offset or a datetime"):
             consumer.read("t", end=time.time())
+
+
+def test_an_incomplete_range_stops_at_once_and_commits_no_unseen_record(config):
+    with klamm.Consumer(config | {"group.id": "g", "enable.auto.commit": False}) as consumer:
+        records, seen = consumer.read("t"), []
+        with pytest.raises(errors.WakeupError):
+            for record in records:
+                seen.append(record.value)
+                consumer.wakeup()
+        for call in consumer.commit, consumer.positions, consumer.poll:
+            with pytest.raises(errors.IllegalStateError, match="in the middle of a range"):
+                call()
+        consumer.commit(record)
+        assert consumer.committed([("t", 0)])["t", 0].offset == 1
+        assert seen + values(records) == [b"0", b"1", b"2", b"3", b"4"]
+        next(iter(consumer.read("t")))  # the consumer must close in this state too
+
+
+def test_ctrl_c_during_a_poll_of_a_range_skips_no_record(config, monkeypatch):
+    convert = _native.records_at
+
+    def interrupt(address):
+        if convert(address):
+            monkeypatch.undo()
+            raise KeyboardInterrupt
+        return ()
+
+    monkeypatch.setattr(_native, "records_at", interrupt)
+    with klamm.Consumer(config) as consumer:
+        records = consumer.read("t", end=3)
+        with pytest.raises(KeyboardInterrupt):
+            list(records)
+        assert values(records) == [b"0", b"1", b"2"]
+
+
+async def test_two_tasks_cannot_wait_for_one_range(config):
+    async with klamm.aio.Consumer(config) as consumer:
+        records = consumer.read("t")
+        first, second = await asyncio.gather(anext(records), anext(records), return_exceptions=True)
+        assert first.offset == 0 and isinstance(second, errors.ConcurrentModificationError)
 
 
 def test_a_refused_range_keeps_the_subscription(config):

@@ -51,6 +51,7 @@ TEST_F(RangeRead, SelectsByEachRecordsOwnTimestamp) {
   createTopic(1);
   for (const int time : {10, 20, 90, 5, 25, 30, 29, 99}) put("k", std::to_string(time), 0, time);
   EXPECT_EQ(valuesOf(consumer.read("t", {.from = atMillis(20), .to = atMillis(30)})), (Texts{"20", "25", "29"}));
+  EXPECT_EQ(valuesOf(consumer.poll(30s)).at(0), "90");  // the first record past the range
   EXPECT_EQ(valuesOf(consumer.read("t", {.from = atMillis(20), .to = 5})), (Texts{"20", "90", "25"}));
   EXPECT_EQ(valuesOf(consumer.read("t", {.from = atMillis(100)})), Texts());
 }
@@ -61,8 +62,11 @@ TEST_F(RangeRead, LeavesLaterRecordsToTheNextPollAndCommit) {
   Consumer<std::string, std::string> manual(Config(config).set("group.id", "g").set("enable.auto.commit", false));
   for (const auto& record : manual.read("t", {.to = 2})) {
     EXPECT_LT(record.offset, 2);
-    manual.commitSync();
+    EXPECT_THAT([&] { manual.commitSync(); }, throwsWith<IllegalStateException>("commit a record"));
+    manual.commitSync(record);
+    EXPECT_EQ(manual.committed({first}).at(first).offset, record.offset + 1);
   }
+  manual.commitSync();
   EXPECT_EQ(manual.committed({first}).at(first).offset, 2);
   EXPECT_EQ(valuesOf(manual.poll(30s)), (Texts{"2", "3"}));
 }
@@ -75,6 +79,48 @@ TEST_F(RangeRead, EndsAlthoughRecordsKeepArrivingAndContinuesAfterABreak) {
   put("k", "late");
   EXPECT_EQ(valuesOf(range), (Texts{"1", "2"}));
   EXPECT_EQ(valuesOf(range), Texts());
+}
+
+TEST_F(RangeRead, ANewAssignmentGivesUpAnIncompleteRange) {
+  createTopic(2);
+  cluster.produce("t", {"0", "1"}, {.partition = 1});
+  auto older = consumer.read("t");
+  EXPECT_EQ((*older.begin()).value, "0");
+  EXPECT_THAT([&] { return consumer.poll(0ms); }, throwsWith<IllegalStateException>("in the middle of a range"));
+
+  consumer.assign({first, {"t", 1}});
+  EXPECT_EQ(consumer.paused(), TopicPartitions());
+  EXPECT_EQ(valuesOf(consumer.read("t", {.from = 1})), Texts{"1"});
+  EXPECT_THAT([&] { valuesOf(older); }, throwsWith<IllegalStateException>("new assignment"));
+}
+
+TEST_F(RangeRead, GoesOnWithTheOldestRecordIfRetentionOvertakesIt) {
+  createTopic(1);
+  cluster.produce("t", {"0", "1", "2"});
+  Consumer<std::string, std::string> latest(Config(config).set("auto.offset.reset", "latest"));
+  cluster.holdRequests("Fetch");
+  const std::jthread retention([&] {
+    cluster.awaitHeld("Fetch");
+    admin.deleteRecords({{first, RecordsToDelete::beforeOffset(2)}}).all.get();
+    cluster.release("Fetch");
+  });
+  EXPECT_EQ(valuesOf(latest.read("t")), Texts{"2"});
+  latest.seek(first, 0);
+  for (int polls = 0; polls < 300 && latest.position(first) == 0; ++polls) EXPECT_TRUE(latest.poll(100ms).empty());
+  EXPECT_EQ(latest.position(first), 3);  // the consumer's own policy applies again
+}
+
+TEST_F(RangeRead, NoticesAnInterruptionAtTheNextRecord) {
+  createTopic(1);
+  cluster.produce("t", {"0", "1", "2", "3"});
+  std::stop_source stop;
+  auto range = consumer.read("t", {}, stop.get_token());
+  auto record = range.begin();
+  consumer.wakeup();
+  EXPECT_THROW(++record, WakeupException);
+  EXPECT_EQ((*range.begin()).value, "1");
+  stop.request_stop();
+  EXPECT_THROW(++record, WakeupException);
 }
 
 TEST_F(RangeRead, WaitsBehindAnOpenTransactionAndNamesIt) {

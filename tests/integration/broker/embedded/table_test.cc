@@ -106,8 +106,23 @@ TEST_F(TableRead, IsNotReadyBehindAnOpenTransaction) {
   EXPECT_TRUE(table.isReady());
 }
 
+TEST_F(TableRead, IsUnhealthyBehindAHangingTransaction) {
+  createTopic(1);
+  TextTable table(config, "t", {.reloadAfter = 1s});
+  table.waitUntilCaughtUp(30s);
+  TextProducer slow = beginTransaction("tea", "3");
+  for (int checks = 0; checks < 3000 && !table.health().problem.contains("transaction"); ++checks)
+    std::this_thread::sleep_for(10ms);
+  EXPECT_THAT(table.health().problem, testing::HasSubstr("an open transaction holds t-0"));
+  EXPECT_TRUE(table.isReady());
+  slow.commitTransaction();
+  EXPECT_EQ(caughtUp(table), (Contents{{"tea", "3"}}));
+  EXPECT_EQ(table.health().problem, "");
+}
+
 TEST_F(TableRead, WaitsForAMissingTopicWithoutCreatingItOrUsingTheGroup) {
   config.set("group.id", "g").set("group.instance.id", "i").set("enable.auto.commit", true);
+  config.set("partition.assignment.strategy", "the-services-own");
   TextTable table(config.set("allow.auto.create.topics", true).set("auto.offset.reset", "latest"), "t");
   EXPECT_EQ(timeoutOf(table, "topic 't' does not exist"), "topic 't' does not exist");
   EXPECT_FALSE(table.isReady());
