@@ -49,7 +49,7 @@ KLAMM_API int32_t klamm_range_is_complete(const klamm_range_t* range);
  * TableOptions::reloadAfter, and may be KLAMM_DEFAULT_TIMEOUT for one hour. */
 KLAMM_API int32_t klamm_table_new(const klamm_config_t* config, const char* topic, int64_t reload_after_ms,
                                   klamm_table_t** table, klamm_error_t** error);
-/* Stops following, and fails the waits with KLAMM_CLOSED. Waits for no broker. */
+/* Stops following, and fails the waits with KLAMM_CLOSED. Waits for a broker for at most 1 s. */
 KLAMM_API int32_t klamm_table_close(klamm_table_t* table, klamm_error_t** error);
 /* Closes and frees the table. */
 KLAMM_API void klamm_table_free(klamm_table_t* table);

@@ -1,5 +1,6 @@
 """The table. The C library loads and follows the topic, and stores bytes. Serializers run on the caller's thread."""
 
+import asyncio
 from collections.abc import Callable
 from typing import Any
 
@@ -113,7 +114,10 @@ class TableBackend(Backend):
         return [(record.key, record.value) for record in records]
 
     async def finish(self, timeout: float | None) -> None:
-        """A table has nothing to send before it stops."""
+        """Closes the table on another thread, because a frozen broker would hold up the event loop."""
+        if not self.blocks:
+            with self.closing_step():
+                await asyncio.to_thread(c.table_close, self.handle)
 
     def stop(self, handle: Handle) -> None:
         c.table_close(handle)
@@ -182,7 +186,7 @@ class Table[K = bytes, V = bytes](TableBase[K, V], BlockingClient[TableBackend])
         return run(self._backend.snapshot())
 
     def close(self) -> None:
-        """Stops following and frees the records. Waits for no broker. The calls that are waiting raise ClosedError."""
+        """Stops following and frees the records, within a second. The calls that are waiting raise ClosedError."""
         run(self._backend.close())
 
     wakeup = plain(TableBackend.wakeup)

@@ -39,7 +39,8 @@ class NetworkTable final : public detail::TableBackend {
         follower_(*consumer_, shared_, topic_, reloadAfter),
         thread_(startThread([this] {
           follower_.run();
-          static_cast<void>(consumer_->close(Millis(0)));
+          // With no time at all, the fetch sessions would stay open, and the consumer would warn of that.
+          static_cast<void>(consumer_->close(std::chrono::seconds(1)));
         })) {}
   ~NetworkTable() override { close(); }
   /// Does nothing in a forked child, which has no thread to stop and may have inherited a locked mutex.

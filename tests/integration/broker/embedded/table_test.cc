@@ -2,6 +2,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <map>
 #include <random>
 #include <stop_token>
@@ -226,7 +227,7 @@ TEST_F(TableRead, ServesThroughAnOutageButNotThroughARefusal) {
   TextTable table(config, "t");
   table.waitUntilCaughtUp(30s);
   cluster.stop();
-  EXPECT_EQ(timeoutOf(table, "cannot reach"), "cannot reach");
+  EXPECT_EQ(timeoutOf(table, "Connection refused"), "Connection refused");
   EXPECT_EQ(table.get("tea"), "3");
   cluster.restart();
 
@@ -235,6 +236,16 @@ TEST_F(TableRead, ServesThroughAnOutageButNotThroughARefusal) {
   EXPECT_THROW(static_cast<void>(table.get("tea")), TopicAuthorizationException);
   cluster.heal();
   EXPECT_EQ(caughtUp(table), (Contents{{"tea", "3"}}));
+}
+
+TEST_F(TableRead, ClosesWithoutAWarning) {
+  createTopic(1);
+  put("tea", "3");
+  std::atomic<int> warnings = 0;
+  TextTable table(config.setLogger([&](LogLevel, std::string_view) { ++warnings; }, LogLevel::Warn), "t");
+  table.waitUntilCaughtUp(30s);
+  table.close();
+  EXPECT_EQ(warnings, 0);
 }
 
 TEST_F(TableRead, AStopOrACloseEndsAWait) {
