@@ -65,9 +65,11 @@ class NetworkTable final : public detail::TableBackend {
   }
   [[nodiscard]] Result<Metrics> metrics() const override { return consumer_->metrics(); }
   [[nodiscard]] Health health() const override {
-    // The consumer's problem comes first, because it says why the table is still loading.
-    if (Health health = consumer_->health(); !health.isHealthy()) return health;
-    if (const Status readable = checkReadable(); !readable) return {.problem = readable.error().message()};
+    // The consumer's problem says why the table is still loading. After a fatal error, it would only be "closed".
+    const Status readable = checkReadable();
+    Health health = consumer_->health();
+    if (!readable && (health.isHealthy() || readable.error().fatal())) health.problem = readable.error().message();
+    if (!health.isHealthy()) return health;
     const MutexLock lock(shared_.mutex);
     return {.problem = shared_.whyLagging};
   }
