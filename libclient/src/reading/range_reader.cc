@@ -139,7 +139,7 @@ Status RangeReader::dropAssignment() {
 }
 
 Status RangeReader::assignPartitions() {
-  KLAMM_TRY(consumer_.assign(lookup_.partitions()));
+  KLAMM_TRY(access_.assign(lookup_.partitions()));
   for (const TopicPartition& partition : lookup_.partitions()) {
     const std::int64_t highWatermark = lookup_.offset(kRangeEnd, partition);
     const std::int64_t end = std::min(options_.to.offset.value_or(highWatermark), highWatermark);

@@ -113,7 +113,7 @@ Status TableFollower::onFound(const TopicLookup& found) {
 
   if (found.shape().partitionCount > assigned_.partitionCount) {
     const TopicPartitions& all = found.partitions();
-    KLAMM_TRY(consumer_.assign(all));
+    KLAMM_TRY(access_.assign(all));
     KLAMM_TRY(consumer_.seekToBeginning({all.begin() + assigned_.partitionCount, all.end()}));
   }
   assigned_ = found.shape();

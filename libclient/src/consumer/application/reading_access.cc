@@ -58,6 +58,13 @@ auto ReadingAccess::listOffsets(OffsetTargets targets) -> Lookup<FoundOffsets> {
   return lookup;
 }
 
+Status ReadingAccess::assign(const TopicPartitions& partitions) {
+  KLAMM_TRY(consumer_.assign(partitions));
+  // A fetch session omits unchanged partitions, so it may never report the ends of those that it has had before. The
+  // driver stores the result of this lookup.
+  return consumer_.endOffsetsAsync(partitions, std::nullopt, nullptr);
+}
+
 std::optional<std::int64_t> ReadingAccess::position(const TopicPartition& partition) const {
   const MutexLock lock(shared_.mutex);
   const PartitionState* state = shared_.subscriptions.partitions().find(partition);
@@ -70,7 +77,8 @@ bool ReadingAccess::awaitsTransaction(const TopicPartition& partition) const {
   const MutexLock lock(shared_.mutex);
   const PartitionState* state = shared_.subscriptions.partitions().find(partition);
   if (state == nullptr || !settings().fetch.readCommitted || state->lastStableOffset < 0) return false;
-  return state->lastStableOffset <= state->position.offset && state->lastStableOffset < state->highWatermark;
+  const bool isTruncated = state->highWatermark >= 0 && state->highWatermark <= state->lastStableOffset;
+  return state->lastStableOffset <= state->position.offset && !isTruncated;
 }
 
 std::string ReadingAccess::whyMissing(const TopicPartition& partition) const {

@@ -45,9 +45,11 @@ class ReadingAccess {
     return lookup->result ? std::move(std::exchange(lookup, nullptr)->result) : std::nullopt;
   }
 
+  /// Calls assign(), and looks up the ends that awaitsTransaction() needs.
+  [[nodiscard]] Status assign(const TopicPartitions& partitions);
   /// Returns std::nullopt while the position is unknown or in doubt.
   [[nodiscard]] std::optional<std::int64_t> position(const TopicPartition& partition) const;
-  /// Returns true if the last fetch has found an open transaction at the position.
+  /// Returns true if an open transaction begins at the position. Call it only if the log goes on after that.
   [[nodiscard]] bool awaitsTransaction(const TopicPartition& partition) const;
   /// Returns a cause such as a missing leader, or an empty string.
   [[nodiscard]] std::string whyMissing(const TopicPartition& partition) const;

@@ -129,6 +129,7 @@ TEST_F(RangeRead, WaitsBehindAnOpenTransactionAndNamesIt) {
   TextProducer slow = beginTransaction("k", "aborted", 20);
   put("k", "behind", 0, 30);
   EXPECT_EQ(valuesOf(consumer.read("t", {.to = 1})), Texts{"before"});
+  EXPECT_TRUE(consumer.poll(100ms).empty());  // from now on, the fetch session has nothing new to say about t-0
 
   // The broker's lookup by time finds nothing here, because it stops at the transaction.
   auto range = consumer.read("t", {.from = atMillis(15), .timeout = 300ms});
