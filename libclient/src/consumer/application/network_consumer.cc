@@ -196,6 +196,20 @@ Status NetworkConsumer::checkHasGroup() const {
               "configuration");
 }
 
+/// A range holds records that its loop has not shown yet. A poll or a commit of the positions would skip them.
+Status NetworkConsumer::checkNoOpenRange() const {
+  if (openRange_ == nullptr) return {};
+  return fail(ErrorCode::IllegalState,
+              "the consumer is in the middle of a range: commit a record instead of the positions, and finish the "
+              "range or call assign() before you poll");
+}
+
+void NetworkConsumer::closeRange() {
+  if (std::exchange(openRange_, nullptr) == nullptr) return;
+  const MutexLock lock(shared_->mutex);
+  shared_->subscriptions.forgetResetsToEarliest();
+}
+
 Status NetworkConsumer::checkSubscribable() const {
   // A classic member offers its assignors when it joins. With KIP-848 the broker assigns, so the member needs none.
   if (settings_.group.protocol == GroupProtocol::Classic && settings_.assignors.empty())
@@ -275,6 +289,7 @@ Status NetworkConsumer::unsubscribe() {
   KLAMM_TRY(guard.status());
   // From a deserializer, this call would clear the buffer that the poll is reading.
   if (collector_.isCollecting()) return fail(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
+  closeRange();
 
   // Tell the listener first, while it can still commit. The member leaves even if the listener throws.
   rewind(unfinished_.atClose(isUnwinding()));
@@ -295,6 +310,11 @@ Status NetworkConsumer::assign(TopicPartitions partitions) {
   for (const TopicPartition& partition : partitions) {
     if (partition.topic.find_first_not_of(" \t\r\n") == std::string::npos)
       return fail(ErrorCode::IllegalArgument, "topic partitions to assign to cannot have null or empty topic");
+  }
+
+  // A partition that stays would keep the pause and the position of a range that the application is giving up.
+  if (openRange_ != nullptr) {
+    KLAMM_TRY(unsubscribe());
   }
 
   // As in Java, this is the last chance to commit the partitions being dropped. But the loop may not have finished the
@@ -402,6 +422,9 @@ Status NetworkConsumer::beginPoll(const Guard& guard) {
   if (!guard.status() && !(guard.entered() && closing_.needsPoll())) return guard.status();
   // A deserializer's poll would change the buffer that the outer poll is reading, and so discard or repeat records.
   if (collector_.isCollecting()) return fail(ErrorCode::IllegalState, "a deserializer must not call poll()");
+  if (!closing_.needsPoll()) {
+    KLAMM_TRY(checkNoOpenRange());
+  }
 
   // A poll that only performs the close does not mean that the application goes on after the record in hand.
   rewind(closing_.needsPoll() ? unfinished_.atClose(/*isInterrupted=*/false) : unfinished_.atNextPoll());
@@ -785,6 +808,7 @@ Status NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   // The positions must not include records that the application never saw.
   if (unfinished_.isDropped()) rewind(Finished::None);
   if (!offsets) {
+    KLAMM_TRY(checkNoOpenRange());
     // Leave out the new partitions whose listener may not have reached its seek.
     const MutexLock lock(shared_->mutex);
     offsets = reconciler_.withoutUnconfirmed(shared_->subscriptions.allConsumed());
@@ -988,6 +1012,7 @@ Result<std::int64_t> NetworkConsumer::position(const TopicPartition& partition, 
 Result<OffsetMap> NetworkConsumer::positions() {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
+  KLAMM_TRY(checkNoOpenRange());
   const MutexLock lock(shared_->mutex);
   return shared_->subscriptions.allConsumed();
 }

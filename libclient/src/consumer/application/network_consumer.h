@@ -184,6 +184,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] bool isNestedCall() const noexcept { return depth_ > 1; }
   [[nodiscard]] TimePoint deadlineOf(ApiTimeout timeout) const;
   [[nodiscard]] Status checkHasGroup() const;
+  [[nodiscard]] Status checkNoOpenRange() const;
+  void closeRange();
   [[nodiscard]] Status checkSubscribable() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Status prepareCommit(std::optional<OffsetMap>& offsets);
@@ -223,6 +225,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   bool hasOnlyTaken_ = false;   ///< in the last poll(), so only the binding knows if those records are finished
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<AwaitedResult<void>> pollIntervalCheck_;  ///< see checkPollInterval()
+  const void* openRange_ = nullptr;                         ///< see ReadingAccess::openRange()
   /// The flags that abandon the commits with a key. Each expires with its commit.
   std::map<const void*, std::weak_ptr<std::atomic<bool>>> keyedCommits_;
 };

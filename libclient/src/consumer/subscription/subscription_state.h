@@ -100,6 +100,7 @@ class SubscriptionState {
   /// Returns auto.offset.reset, unless alwaysResetToEarliest() has replaced it for the partition's topic.
   [[nodiscard]] ResetPolicy defaultReset(const PartitionState& state) const noexcept;
   void alwaysResetToEarliest(const std::string& topic) { resetToEarliest_.insert(topic); }
+  void forgetResetsToEarliest() noexcept { resetToEarliest_.clear(); }
   /// Has counts only if auto.offset.reset is not set.
   [[nodiscard]] InitialPartitions& initialPartitions() noexcept { return initialPartitions_; }
   /// Requests the reset of a partition without a committed offset. Returns false if auto.offset.reset is none. Call
