@@ -35,6 +35,7 @@ KLAMM_API int32_t klamm_range_new(klamm_consumer_t* consumer, const char* topic,
 /* Frees the range, even after its consumer. */
 KLAMM_API void klamm_range_free(klamm_range_t* range);
 /* Like klamm_consumer_poll(), but gets only records of the range. The first call replaces the consumer's assignment.
+ * Until the range is complete or the assignment changes, the consumer refuses to poll or to commit its positions.
  * The consumer's descriptor announces the records. It does not announce the lookups before them or the range's timeout,
  * so an event loop needs a timer too. klamm_consumer_put_back() works on the last result. */
 KLAMM_API int32_t klamm_range_poll(klamm_range_t* range, int64_t timeout_ms, klamm_records_t** records,
@@ -48,7 +49,7 @@ KLAMM_API int32_t klamm_range_is_complete(const klamm_range_t* range);
  * TableOptions::reloadAfter, and may be KLAMM_DEFAULT_TIMEOUT for one hour. */
 KLAMM_API int32_t klamm_table_new(const klamm_config_t* config, const char* topic, int64_t reload_after_ms,
                                   klamm_table_t** table, klamm_error_t** error);
-/* Stops following, and fails the waits with KLAMM_CLOSED. Waits for no broker. */
+/* Stops following, and fails the waits with KLAMM_CLOSED. Waits for a broker for at most 1 s. */
 KLAMM_API int32_t klamm_table_close(klamm_table_t* table, klamm_error_t** error);
 /* Closes and frees the table. */
 KLAMM_API void klamm_table_free(klamm_table_t* table);

@@ -19,7 +19,8 @@ namespace {
 Config tableConfig(const Config& given) {
   Config config;
   for (const auto& [name, value] : given.properties()) {
-    if (!name.starts_with("group.")) config.setUnchecked(name, value);
+    // The strategy may name an assignor that only the service's consumer has.
+    if (!name.starts_with("group.") && name != "partition.assignment.strategy") config.setUnchecked(name, value);
   }
   if (given.hasLogger()) config.setLogger(given.logSink(), given.logThreshold());
   config.setOAuthBearerTokenCallback(given.oauthBearerTokenCallback());
@@ -38,7 +39,8 @@ class NetworkTable final : public detail::TableBackend {
         follower_(*consumer_, shared_, topic_, reloadAfter),
         thread_(startThread([this] {
           follower_.run();
-          static_cast<void>(consumer_->close(Millis(0)));
+          // With no time at all, the fetch sessions would stay open, and the consumer would warn of that.
+          static_cast<void>(consumer_->close(std::chrono::seconds(1)));
         })) {}
   ~NetworkTable() override { close(); }
   /// Does nothing in a forked child, which has no thread to stop and may have inherited a locked mutex.
@@ -67,7 +69,9 @@ class NetworkTable final : public detail::TableBackend {
     const Status readable = checkReadable();
     Health health = consumer_->health();
     if (!readable && (health.isHealthy() || readable.error().fatal())) health.problem = readable.error().message();
-    return health;
+    if (!health.isHealthy()) return health;
+    const MutexLock lock(shared_.mutex);
+    return {.problem = shared_.whyLagging};
   }
 
   Status waitUntilCaughtUp(std::optional<Millis> timeout, const std::stop_token& stop) override;

@@ -2,6 +2,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <map>
 #include <random>
 #include <stop_token>
@@ -106,8 +107,23 @@ TEST_F(TableRead, IsNotReadyBehindAnOpenTransaction) {
   EXPECT_TRUE(table.isReady());
 }
 
+TEST_F(TableRead, IsUnhealthyBehindAHangingTransaction) {
+  createTopic(1);
+  TextTable table(config, "t", {.reloadAfter = 1s});
+  table.waitUntilCaughtUp(30s);
+  TextProducer slow = beginTransaction("tea", "3");
+  for (int checks = 0; checks < 3000 && !table.health().problem.contains("transaction"); ++checks)
+    std::this_thread::sleep_for(10ms);
+  EXPECT_THAT(table.health().problem, testing::HasSubstr("an open transaction holds t-0"));
+  EXPECT_TRUE(table.isReady());
+  slow.commitTransaction();
+  EXPECT_EQ(caughtUp(table), (Contents{{"tea", "3"}}));
+  EXPECT_EQ(table.health().problem, "");
+}
+
 TEST_F(TableRead, WaitsForAMissingTopicWithoutCreatingItOrUsingTheGroup) {
   config.set("group.id", "g").set("group.instance.id", "i").set("enable.auto.commit", true);
+  config.set("partition.assignment.strategy", "the-services-own");
   TextTable table(config.set("allow.auto.create.topics", true).set("auto.offset.reset", "latest"), "t");
   EXPECT_EQ(timeoutOf(table, "topic 't' does not exist"), "topic 't' does not exist");
   EXPECT_FALSE(table.isReady());
@@ -211,7 +227,7 @@ TEST_F(TableRead, ServesThroughAnOutageButNotThroughARefusal) {
   TextTable table(config, "t");
   table.waitUntilCaughtUp(30s);
   cluster.stop();
-  EXPECT_EQ(timeoutOf(table, "cannot reach"), "cannot reach");
+  EXPECT_EQ(timeoutOf(table, "Connection refused"), "Connection refused");
   EXPECT_EQ(table.get("tea"), "3");
   cluster.restart();
 
@@ -220,6 +236,16 @@ TEST_F(TableRead, ServesThroughAnOutageButNotThroughARefusal) {
   EXPECT_THROW(static_cast<void>(table.get("tea")), TopicAuthorizationException);
   cluster.heal();
   EXPECT_EQ(caughtUp(table), (Contents{{"tea", "3"}}));
+}
+
+TEST_F(TableRead, ClosesWithoutAWarning) {
+  createTopic(1);
+  put("tea", "3");
+  std::atomic<int> warnings = 0;
+  TextTable table(config.setLogger([&](LogLevel, std::string_view) { ++warnings; }, LogLevel::Warn), "t");
+  table.waitUntilCaughtUp(30s);
+  table.close();
+  EXPECT_EQ(warnings, 0);
 }
 
 TEST_F(TableRead, AStopOrACloseEndsAWait) {
