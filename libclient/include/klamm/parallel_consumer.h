@@ -97,8 +97,8 @@ class ParallelConsumer {
   /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
   /// or a delay), buffered-bytes, assigned-partitions, paused-partitions, records-processed-total, retries-total (in
   /// memory), retry-topic-records-total, dead-letters-total, records-abandoned-total and discarded-bytes-total (of
-  /// stuck partitions, which fetch them again). Consumer::metrics() follow, and Producer::metrics() if there are retry
-  /// or dead-letter topics. The lag does not include records-buffered.
+  /// batches that had no room or were stuck, and are fetched again). Consumer::metrics() follow, and
+  /// Producer::metrics() if there are retry or dead-letter topics. The lag does not include records-buffered.
   [[nodiscard]] Metrics metrics() const { return backend_->metrics(); }
 
   /// Says whether the consumer can do its work, like Consumer::health(). An outage of the handlers is a problem too,

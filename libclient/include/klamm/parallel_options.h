@@ -54,8 +54,8 @@ struct ParallelOptions {
 
   /// Maximum memory for unfinished records, including about 300 bytes of bookkeeping for each. The partitions get equal
   /// shares, and each may always hold one record. Fetched batches that wait for a share use what is left. Fetches
-  /// take up to four times fetch.max.bytes more, and twice that setting per broker. Here it defaults to a sixteenth of
-  /// this size, between 1 and 4 MiB.
+  /// take up to four times fetch.max.bytes more, and three times that setting per broker. One decompressed batch comes
+  /// on top, however large it is. Here fetch.max.bytes defaults to a sixteenth of this size, between 1 and 4 MiB.
   std::int64_t maxBufferedBytes = std::int64_t{64} << 20;
   /// How many records of a partition may be read past its committed offset. A crash repeats at most that many.
   std::int64_t maxUncommittedRecords = 100'000;

@@ -91,7 +91,8 @@ class Table {
   /// Says whether reads work and the table follows its topic, like Consumer::health(). A table that has not caught up
   /// for a minute, or for reloadAfter if that is less, is unhealthy. Waits for no broker.
   [[nodiscard]] Health health() const { return backend_->health(); }
-  /// Stops following, ends the waits and frees the records. Waits for a broker for at most 1 s. The destructor calls it.
+  /// Stops following, ends the waits and frees the records. Waits for a broker for at most 1 s. The destructor calls
+  /// it.
   void close() {
     if (backend_) backend_->close();
   }

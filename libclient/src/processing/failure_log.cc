@@ -11,7 +11,8 @@ namespace {
 
 /// One retry in this time is logged as a warning. An outage fails every record.
 constexpr Duration kWarningInterval = std::chrono::seconds(10);
-/// Failures are a problem after this time, as the stalls of other clients are. With retry topics, no outage would say so.
+/// Failures are a problem after this time, as the stalls of other clients are. With retry topics, no outage would say
+/// so.
 constexpr Duration kProblemAfter = std::chrono::seconds(5);
 /// Failures that are further apart are unrelated, outside an outage.
 constexpr Duration kStreakGap = std::chrono::seconds(45);

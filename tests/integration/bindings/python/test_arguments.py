@@ -37,7 +37,10 @@ def test_every_argument_is_checked(kind, name):
     with kind(NOWHERE) as client, klamm.Consumer(NOWHERE) as other:
         method = getattr(client, name)
         parameters = inspect.signature(method).parameters
-        known = VALID | {"partition": 0 if kind is klamm.Producer else T0, "group": other.group_metadata()}
+        known = VALID | {
+            "partition": 0 if kind is klamm.Producer or name == "read" else T0,
+            "group": other.group_metadata(),
+        }
         valid = {key: known[key] for key in parameters if key in known}
         for parameter in parameters:
             with pytest.raises(TypeError, match=f"^{parameter} must be"):

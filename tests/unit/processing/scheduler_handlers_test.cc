@@ -12,7 +12,7 @@
 
 #include "processing/scheduler.h"
 
-namespace klamm::processing::handling_test {
+namespace klamm::processing::handlers_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -370,4 +370,4 @@ TEST_F(Handling, NothingStartsWhileTheApplicationHasPaused) {
 }
 
 }  // namespace
-}  // namespace klamm::processing::handling_test
+}  // namespace klamm::processing::handlers_test
