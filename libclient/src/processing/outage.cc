@@ -102,6 +102,12 @@ void Outage::forget(Failures& failures) noexcept {
   if (failing_ == 0) isOn_ = false;
 }
 
+ProbeChoice Outage::chooseProbe(TimePoint now) const noexcept {
+  // A postponed record neither fails nor ends, so the other two rules would choose it every time.
+  if (wasPostponed_) return ProbeChoice::OtherKind;
+  return mayGiveUp(now) ? ProbeChoice::Oldest : ProbeChoice::InTurn;
+}
+
 void Outage::startProbe(TimePoint now) noexcept { nextProbe_ = now + kProbeTimeout; }
 
 void Outage::failProbe(TimePoint now, bool isPostponed, Random& random) noexcept {

@@ -19,6 +19,13 @@ struct Failures {
   [[nodiscard]] int total() const noexcept { return counted + doubtful; }
 };
 
+/// Which record is tried next in an outage.
+enum class ProbeChoice : std::uint8_t {
+  InTurn,     ///< one that has not failed, or else the one whose failure is the oldest
+  Oldest,     ///< the oldest that has failed, until it has used up its attempts
+  OtherKind,  ///< one that has failed if the last probe had not, and the reverse
+};
+
 /// A pure core. Threading: not synchronized.
 class Outage {
  public:
@@ -37,8 +44,7 @@ class Outage {
   void forget(Failures& failures) noexcept;
 
   [[nodiscard]] bool isOn() const noexcept { return isOn_; }
-  /// Returns true if the probes should stay with one record, until it has used up its attempts.
-  [[nodiscard]] bool wantsToGiveUp(TimePoint now) const noexcept { return mayGiveUp(now) && !wasPostponed_; }
+  [[nodiscard]] ProbeChoice chooseProbe(TimePoint now) const noexcept;
 
   [[nodiscard]] TimePoint nextProbe() const noexcept { return nextProbe_; }
   void startProbe(TimePoint now) noexcept;
@@ -65,7 +71,7 @@ class Outage {
 
   bool isOn_ = false;
   std::int64_t probes_ = 0;
-  bool wasPostponed_ = false;  ///< the last probe; its record is never given up, and must not take every turn
+  bool wasPostponed_ = false;  ///< the last probe
   TimePoint nextProbe_;
 };
 

@@ -231,10 +231,12 @@ Batch& RunQueue::takeBatch() {
   return run(batch);
 }
 
-Batch& RunQueue::takeProbe(bool wantsOldest) {
+Batch& RunQueue::takeProbe(ProbeChoice choice) {
   // Bad records often come in runs, so a recent one that has not failed is the most likely to succeed.
-  const bool takesLoner = !loners_.empty() && (wantsOldest || turns_.empty());
-  Batch& batch = runAlone(takesLoner ? takeLoner(wantsOldest) : takeReady(/*wantsOldest=*/false));
+  const bool wantsOldest = choice == ProbeChoice::Oldest;
+  const bool prefersLoner = choice == ProbeChoice::OtherKind ? !wasLoner_ : wantsOldest;
+  wasLoner_ = !loners_.empty() && (prefersLoner || turns_.empty());
+  Batch& batch = runAlone(wasLoner_ ? takeLoner(wantsOldest) : takeReady(/*wantsOldest=*/false));
   batch.isProbe = true;
   return batch;
 }

@@ -57,8 +57,8 @@ class RunQueue {
   /// Needs hasBatch().
   [[nodiscard]] Batch& takeBatch();
   [[nodiscard]] bool hasProbe() const noexcept { return !turns_.empty() || !loners_.empty(); }
-  /// Returns a batch of one record. The keys take turns, unless the caller wants the oldest record that has failed.
-  [[nodiscard]] Batch& takeProbe(bool wantsOldest);
+  /// Returns a batch of one record. The keys take turns, unless the choice is Oldest.
+  [[nodiscard]] Batch& takeProbe(ProbeChoice choice);
   [[nodiscard]] std::list<Batch>& running() noexcept { return running_; }
 
   // One of these ends a batch's run.

@@ -282,7 +282,7 @@ bool Scheduler::canStart() {
 }
 
 Batch& Scheduler::start() {
-  Batch& batch = outage_.isOn() ? queue_.takeProbe(outage_.wantsToGiveUp(queue_.now())) : queue_.takeBatch();
+  Batch& batch = outage_.isOn() ? queue_.takeProbe(outage_.chooseProbe(queue_.now())) : queue_.takeBatch();
   if (batch.isProbe) outage_.startProbe(queue_.now());
   for (PendingRecord* pending : batch.records) {
     ++pending->attempts;

@@ -264,13 +264,18 @@ TEST_F(Handling, HalvingDoesNotHideAnOutage) {
 }
 
 TEST_F(Handling, APostponedRecordDoesNotTakeEveryProbe) {
-  make({.retry = {.outagePause = 20s}});
-  add(20, 0);
-  play(10s, down);
   postponement = 1s;
-  play(20s, [](const Offsets& offsets) { return offsets[0] == 0 ? Verdict::Postponed : Verdict::Failed; });
-  play(20s, failsFor({0}, Verdict::Postponed));
-  EXPECT_EQ(handled.size() + dead.size(), 19U);
+  for (const int rank : {0, 20}) {  // the oldest one that has failed, and a new one
+    make({.retry = {.outagePause = 20s}});
+    calls.clear();
+    add(20, 0);
+    play(10s, down);
+    const std::int64_t postponed = calls.front().front() + rank;
+    add(1, 0);
+    play(20s, [=](const Offsets& offsets) { return offsets[0] == postponed ? Verdict::Postponed : Verdict::Failed; });
+    play(20s, failsFor({postponed}, Verdict::Postponed));
+    EXPECT_EQ(scheduler().counts().buffered, 1) << rank;
+  }
 }
 
 TEST_F(Handling, WithoutAnySuccessOneRecordIsGivenUpAfterAPauseThatDoubles) {
