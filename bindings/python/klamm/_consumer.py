@@ -628,7 +628,7 @@ class Consumer[K = bytes, V = bytes](ConsumerBase[K, V], BlockingClient[Consumer
         partition: the default is all partitions.
         timeout: the longest wait without progress, in seconds. The default is default.api.timeout.ms.
 
-        It replaces the assignment. Until the range is complete, the consumer refuses to poll or to commit its
+        It replaces the assignment. Until the range is complete, the consumer refuses to poll, or to tell or commit its
         positions, so use commit(record). Then poll() continues with the first record past the range. To give up a
         range, call assign(), unsubscribe() or read().
 

@@ -37,9 +37,10 @@ namespace klamm {
 /// After a `break` or an exception, another loop over the same object continues with the next record, unless its stop
 /// was requested. A record is valid until the loop moves on; copy it to keep it.
 ///
-/// The first loop replaces the consumer's assignment. Until the range is complete, poll() and a commit without
-/// arguments throw IllegalStateException, so use commitSync(record). Then poll() continues with each partition's first
-/// record past the range. To give up a range, call assign() or unsubscribe(), or loop over another one.
+/// The first loop replaces the consumer's assignment. Until the range is complete, poll(), position() and a commit
+/// without arguments throw IllegalStateException, so use commitSync(record). Then poll() continues with each
+/// partition's first record past the range. To give up a range, call assign() or unsubscribe(), or loop over another
+/// one.
 ///
 /// Threading: the consumer's thread. Do not use it after the consumer is destroyed.
 template <class K, class V>

@@ -985,6 +985,7 @@ std::int64_t NetworkConsumer::nextOffset(const PartitionState& state) const noex
 Result<std::int64_t> NetworkConsumer::position(const TopicPartition& partition, const WaitLimit& limit) {
   const Guard guard(*this);
   KLAMM_TRY(guard.status());
+  KLAMM_TRY(checkNoOpenRange());
   const TimePoint deadline = deadlineOf(limit.timeout);
 
   for (;;) {

@@ -63,6 +63,7 @@ TEST_F(RangeRead, LeavesLaterRecordsToTheNextPollAndCommit) {
   for (const auto& record : manual.read("t", {.to = 2})) {
     EXPECT_LT(record.offset, 2);
     EXPECT_THAT([&] { manual.commitSync(); }, throwsWith<IllegalStateException>("commit a record"));
+    EXPECT_THROW(static_cast<void>(manual.position(first)), IllegalStateException);
     manual.commitSync(record);
     EXPECT_EQ(manual.committed({first}).at(first).offset, record.offset + 1);
   }
