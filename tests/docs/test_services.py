@@ -1,51 +1,25 @@
 #!/usr/bin/env python3
 """Stops, kills and restarts the tutorials' services while orders arrive, and checks that no order is lost."""
 
-import concurrent.futures
-import contextlib
-import itertools
 import subprocess
 import sys
-import threading
 import time
 import unittest
-from functools import partial
 
 import klamm
 import klamm.testing
 from klammtest.run import BIN, wait_until
 
 import pages
+from orders import traffic
 
 PARTITIONS = 6
 COMMIT_INTERVAL = 1  # ParallelConsumer's default, in seconds
 STOP_LIMIT = 20  # the seconds that the tutorials promise
 
 
-@contextlib.contextmanager
-def traffic(kafka):
-    """Sends about 500 orders a second. Yields a list, which has (order, metadata) for each of them after the block."""
-    orders, is_over = [], threading.Event()
-
-    def report(order, sent, error):
-        assert not error, error
-        orders.append((order, sent))
-
-    def send():
-        with klamm.Producer(kafka.client_config()) as producer:
-            for number in itertools.count():
-                order = f"{number} water" if number % 50 == 0 else f"{number} tea"
-                producer.send("orders", order, key=f"customer {number % 40}", on_delivery=partial(report, order))
-                if is_over.wait(0.002):
-                    return
-
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        sending = pool.submit(send)
-        try:
-            yield orders
-        finally:
-            is_over.set()
-            sending.result()
+def order_of(number):
+    return f"customer {number % 40}", f"{number} water" if number % 50 == 0 else f"{number} tea"
 
 
 def python_service():
@@ -99,7 +73,7 @@ class Services(unittest.TestCase):
         wait_until(lambda: b"order 2: 300 cents" in self.kafka.values("invoices"), "the next process bills the order")
 
     def check(self, command):
-        with traffic(self.kafka) as orders:
+        with traffic(self.kafka, order_of) as orders:
             for _ in range(3):
                 self.terminate(self.start(command))
             self.crash_with_unstored_invoices(self.start(command))
@@ -109,15 +83,15 @@ class Services(unittest.TestCase):
             self.terminate(service)
             service = self.start(command)
 
-        for partition, last in {sent.partition: sent.offset for _, sent in orders}.items():
+        for partition, last in {sent.partition: sent.offset for *_, sent in orders}.items():
             self.kafka.await_committed("billing", "orders", partition, last + 1)
         self.terminate(service)
 
-        expected = {f"order {order.split()[0]}: 250 cents" for order, _ in orders if "tea" in order}
+        expected = {f"order {order.split()[0]}: 250 cents" for _, order, _ in orders if "tea" in order}
         invoices = [value.decode() for value in self.kafka.values("invoices")]
         dead_letters = [value.decode() for value in self.kafka.values("orders.billing.dlq")]
         self.assertEqual(set(invoices), expected)
-        self.assertEqual(set(dead_letters), {order for order, _ in orders if "water" in order})
+        self.assertEqual(set(dead_letters), {order for _, order, _ in orders if "water" in order})
         print(f"{len(orders)} orders, none lost, {len(invoices) + len(dead_letters) - len(orders)} repeated")
 
     def start(self, command):
