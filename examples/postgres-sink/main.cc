@@ -9,6 +9,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <iostream>
 #include <print>
 #include <span>
 #include <stdexcept>
@@ -57,6 +58,6 @@ int main(int argc, char** argv) try {
   sink.runBatches({words[2]}, {.maxRecords = 1000},
                   [&](auto records, klamm::Attempt& attempt) { store(records, attempt, words[3]); });
 } catch (const std::exception& error) {
-  std::println(stderr, "{}", error.what());
+  std::cerr << error.what() << '\n';
   return 1;
 }

@@ -4,6 +4,7 @@
 #include <klamm/detail/table_backend.h>
 
 #include <new>
+#include <tuple>
 #include <utility>
 
 #include "base/format.h"
@@ -40,7 +41,7 @@ class NetworkTable final : public detail::TableBackend {
         thread_(startThread([this] {
           follower_.run();
           // With no time at all, the fetch sessions would stay open, and the consumer would warn of that.
-          static_cast<void>(consumer_->close(std::chrono::seconds(1)));
+          std::ignore = consumer_->close(std::chrono::seconds(1));
         })) {}
   ~NetworkTable() override { close(); }
   /// Does nothing in a forked child, which has no thread to stop and may have inherited a locked mutex.

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/format.h"
@@ -134,7 +135,7 @@ Result<bool> RangeReader::step(detail::SharedResult& out, const detail::PollOpti
 Status RangeReader::dropAssignment() {
   KLAMM_TRY(consumer_.unsubscribe());
   // The descriptor for event loops stays readable until one poll has failed, and a loop would spin during the lookup.
-  static_cast<void>(access_.pollNow(polled_));
+  std::ignore = access_.pollNow(polled_);
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <exception>
 #include <new>
+#include <tuple>
 #include <utility>
 
 #include "base/format.h"
@@ -203,7 +204,7 @@ void TableFollower::onError(const Error& error) {
 
 void TableFollower::loadAgain(const std::string& reason) {
   if (assigned_.partitionCount > 0) access_.log().warn("loading the table of topic '{}' again: {}", topic_, reason);
-  static_cast<void>(consumer_.unsubscribe());  // if the consumer has failed, its next call says so too
+  std::ignore = consumer_.unsubscribe();  // if the consumer has failed, its next call says so too
   assigned_ = {};
   loading_.emplace();
   hasReadBacklog_ = false;

@@ -51,6 +51,7 @@ auto ReadingAccess::describe(const std::string& topic) -> Lookup<TopicShape> {
 
 auto ReadingAccess::listOffsets(OffsetTargets targets) -> Lookup<FoundOffsets> {
   auto lookup = std::make_shared<AwaitedResult<FoundOffsets>>();
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the function object owns its captures
   consumer_.link_.call([targets = std::move(targets), deadline = clock().now() + settings().group.requestTimeout,
                         done = consumer_.link_.completionOf(lookup)](ConsumerDriver& driver) {
     driver.listOffsets(targets, deadline, done);
