@@ -49,7 +49,8 @@ void report(std::string_view event, const Processor::Record& record, int attempt
 void handle(const Processor::Record& record, klamm::Attempt& attempt) {
   const std::string& letters = record.value.value().letters;
   const auto index = static_cast<std::size_t>(attempt.number() - 1);
-  const char letter = index < letters.size() ? letters[index] : '-';
+  const char later = letters == "kkk" ? 'k' : '-';  // a failure counts only after another record's success
+  const char letter = index < letters.size() ? letters[index] : later;
   report("start", record, attempt.number());
   std::this_thread::sleep_for(klamm::Millis(record.offset * 7 % 20));  // later records often finish first
   report(letter == 'k' || letter == 'r' ? "failed" : "done", record, attempt.number());

@@ -21,13 +21,18 @@ def fatal_attempt(value):
     return len(plan) if plan.endswith("r") or len(plan) == ATTEMPTS else None
 
 
-def check_outcomes(records, events, letters):
-    """Each record was handled or became a dead letter, as its plan demands."""
+def check_outcomes(records, events, letters, every_failure_counts=True):
+    """Each record was handled or became a dead letter, as its plan demands.
+
+    Without retry topics, a failure counts only after another record's success, so there may be more attempts.
+    """
     by_position = {position(record): record for record in records}
     for letter in letters:
         record = by_position[origin(letter)]
         assert (letter.key, letter.value) == (record.key, record.value), f"{letter} differs from {record}"
         attempts = int(dict(letter.headers)[ERRORS + "delivery.count"])
+        if not every_failure_counts and fatal_attempt(record.value) == ATTEMPTS:
+            attempts = min(attempts, ATTEMPTS)
         assert attempts == fatal_attempt(record.value), f"wrong number of attempts in {letter}"
     for event in events:
         record = by_position[position(event)]

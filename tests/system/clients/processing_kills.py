@@ -181,7 +181,7 @@ class Trial(Groups):
         for group in self.groups:
             events = group.events()
             try:
-                processing_history.check_outcomes(records, events, letters[group.name])
+                processing_history.check_outcomes(records, events, letters[group.name], group.name == RETRYING)
                 if group.name == RETRYING:
                     processing_history.check_delays(events, DELAYS)
                 else:
