@@ -13,7 +13,7 @@ import klamm
 
 def handle(record):
     letter = record.value[klamm.current_attempt().number - 1 :][:1]
-    if letter == b"k":
+    if letter == b"k" or record.value == b"kkk":
         raise RuntimeError("planned failure")
     if letter == b"r":
         raise klamm.Reject("planned rejection")
