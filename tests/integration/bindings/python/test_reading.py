@@ -50,7 +50,7 @@ def config(kafka):
 
 @pytest.fixture
 def slow_writer(kafka, config):
-    """Has an open transaction at offset 5 of topic t, with the record "6" behind it."""
+    """Has an open transaction at offset 5 of topic t, with the record "6" after it."""
     with klamm.Producer(config | {"transactional.id": "slow"}) as producer:
         producer.init_transactions()
         producer.begin_transaction()
