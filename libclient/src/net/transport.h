@@ -112,6 +112,11 @@ class Connection {
   [[nodiscard]] virtual bool isClosed() const = 0;
   /// Returns the time of the last read or write, for idle timeouts.
   [[nodiscard]] virtual TimePoint lastActive() const = 0;
+  /// Returns when the system last took bytes to send.
+  [[nodiscard]] virtual TimePoint lastWritten() const { return lastActive(); }
+  /// Returns the round trip of TCP's handshake, in which the peer's process has no part. It is zero before onOpen, on
+  /// the accepting side, and if the system does not tell.
+  [[nodiscard]] virtual Duration roundTrip() const { return {}; }
   /// Returns true if the peer has closed or half-closed the connection. Unread data may remain. Use this while reading
   /// is paused; otherwise onClosed reports the end.
   [[nodiscard]] virtual bool hasPeerEnded() const { return false; }

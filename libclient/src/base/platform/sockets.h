@@ -3,6 +3,7 @@
 
 #include <sys/socket.h>
 
+#include <chrono>
 #include <cstdint>
 #include <string_view>
 
@@ -20,6 +21,8 @@ namespace klamm::platform {
 
 /// Selects a congestion control algorithm, if the system has it.
 void setCongestionControl(int socket, std::string_view name) noexcept;
+/// Returns the round trip that the system has measured. The portable form returns zero.
+[[nodiscard]] std::chrono::microseconds roundTripOf(int socket) noexcept;
 /// Returns true if the peer has closed its side or reset the connection. Consumes nothing. The portable form may see a
 /// close only after the data before it has been read.
 [[nodiscard]] bool hasPeerEnded(int socket) noexcept;

@@ -26,10 +26,20 @@ using NodeId = std::int32_t;
 /// timed out on any of its connections, or has refused a request with a retriable error.
 inline constexpr NodeId kAnyNode = std::numeric_limits<NodeId>::min();
 
-/// Selects one of up to three connections per broker, each opened on demand. A broker handles a connection's requests
-/// in order, so separate channels keep long polls from delaying other requests.
+/// Selects one of a broker's connections, each opened on demand. A broker handles a connection's requests in order, so
+/// separate channels keep long polls from delaying other requests. Higher values are the *extra* channels; see Lanes.
 enum class Channel : std::uint8_t { General, Fetch, Coordinator };
 inline constexpr std::size_t kChannels = 3;
+
+/// Only connect() opens an extra channel, and its calls fail with NetworkException while it is neither open nor opening.
+/// A failed attempt is no failure of the broker, and is not reported.
+[[nodiscard]] constexpr bool isExtra(Channel channel) noexcept {
+  return static_cast<std::size_t>(channel) >= kChannels;
+}
+/// Returns the channel of a lane. Lane 0 is `usual`.
+[[nodiscard]] constexpr Channel channelOf(std::size_t lane, Channel usual) noexcept {
+  return lane == 0 ? usual : static_cast<Channel>(kChannels + lane - 1);
+}
 
 /// The state of one broker connection.
 struct ConnectionStatus {
@@ -38,6 +48,8 @@ struct ConnectionStatus {
   std::size_t waiting = 0;   ///< accepted by submit() and not sent
   TimePoint retryAt = {};    ///< end of the reconnect backoff; may be in the past
   TimePoint throttledUntil = {};  ///< end of the broker's throttle (KIP-219)
+  TimePoint lastWritten = {};     ///< see net::Connection; only set while it is ready
+  Duration roundTrip = {};        ///< likewise
   Error lastFailure = {};         ///< why the last connection attempt failed; cleared on success
   Error unreachedBroker = {};     ///< for kAnyNode: why some broker has never responded at its advertised address
 };
