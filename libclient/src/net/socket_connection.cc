@@ -191,6 +191,7 @@ void SocketConnection::open() {
       remote_ = SocketAddress::remoteOf(socket_).toEndpoint();
       local_ = SocketAddress::localOf(socket_).toEndpoint();
     }
+    if (!target_.host.empty()) roundTrip_.store(platform::roundTripOf(socket_), std::memory_order_relaxed);
   }
   touch();
   if (options_.tls)
@@ -491,7 +492,9 @@ Status SocketConnection::flushLocked() {
   auto written = tls_ ? tls_->write(socket_, output_, kWritePerTurn, loop_.runsHere())
                       : output_.writeTo(socket_, kWritePerTurn, loop_.runsHere());
   if (!written) return fail(written.error());
-  if (*written != 0) touch();
+  if (*written == 0) return {};
+  touch();
+  lastWritten_.store(lastActive_.load(std::memory_order_relaxed), std::memory_order_relaxed);
   return {};
 }
 

@@ -85,6 +85,10 @@ class SocketConnection final : public Connection,
   [[nodiscard]] std::size_t queuedBytes() const override;
   [[nodiscard]] bool isClosed() const override;
   [[nodiscard]] TimePoint lastActive() const override;
+  [[nodiscard]] TimePoint lastWritten() const override {
+    return TimePoint(lastWritten_.load(std::memory_order_relaxed));
+  }
+  [[nodiscard]] Duration roundTrip() const override { return roundTrip_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool hasPeerEnded() const override;
   [[nodiscard]] const std::string& peerSubject() const override { return peerSubject_; }
   [[nodiscard]] std::optional<std::int64_t> peerExpiry() const override { return peerExpiry_; }
@@ -164,6 +168,8 @@ class SocketConnection final : public Connection,
   bool waitingToWrite_ KLAMM_GUARDED_BY(mutex_) = false;     ///< while set, only the loop thread may write
   Error reason_ KLAMM_GUARDED_BY(mutex_);
   std::atomic<Duration> lastActive_;
+  std::atomic<Duration> lastWritten_ = Duration::zero();
+  std::atomic<Duration> roundTrip_ = Duration::zero();
 };
 
 }  // namespace klamm::net

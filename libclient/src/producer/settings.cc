@@ -206,6 +206,9 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
       static_cast<std::size_t>(std::min(config.get(key::maxInFlightRequestsPerConnection, kProducer), kMaxInFlight));
 
   settings.acks = config.get(key::acks, kProducer);
+  // A partition may change its connection only after a response.
+  if (settings.acks != Acks::None)
+    settings.maxLanes = static_cast<std::size_t>(config.get(key::klammMaxConnectionsPerBroker, kProducer));
   settings.compression = compressionOf(config);
   settings.metricsWindow = client::metricsWindow(config, kProducer);
   settings.adaptivePartitioning = config.get(key::partitionerAdaptivePartitioningEnable, kProducer);

@@ -41,6 +41,7 @@ struct ProducerSettings {
   std::size_t maxRequestSize = std::size_t{1} << 20;
   bool adaptsRequestSize = false;  ///< max.request.size is not set
   std::size_t maxInFlight = 5;
+  std::size_t maxLanes = 1;  ///< klamm.max.connections.per.broker
   Acks acks = Acks::All;
   bool idempotent = true;
   std::optional<std::string> transactionalId = {};

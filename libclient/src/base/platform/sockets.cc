@@ -67,6 +67,16 @@ void setCongestionControl([[maybe_unused]] int socket, [[maybe_unused]] std::str
 #endif
 }
 
+std::chrono::microseconds roundTripOf([[maybe_unused]] int socket) noexcept {
+#ifdef __linux__
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (usesLinuxCalls() && ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
+    return std::chrono::microseconds(info.tcpi_rtt);
+#endif
+  return {};
+}
+
 bool hasPeerEnded(int socket) noexcept {
 #ifdef __linux__
   if (usesLinuxCalls()) return pendingEvents(socket, POLLRDHUP) != 0;

@@ -28,7 +28,6 @@ struct ClientSettings {
   std::string clientId = {};                                      ///< client.id
   std::string threadName = {};                                    ///< e.g. "klamm-producer-1"; cut to 15 characters
   std::size_t maxInFlight = 100;                                  ///< max.in.flight.requests.per.connection
-  std::size_t maxLanes = 1;                                       ///< klamm.max.connections.per.broker
   Duration requestTimeout = std::chrono::seconds(30);             ///< request.timeout.ms
   Duration reconnectBackoff = std::chrono::milliseconds(50);      ///< reconnect.backoff.ms
   Duration reconnectBackoffMax = std::chrono::seconds(1);         ///< reconnect.backoff.max.ms

@@ -129,6 +129,11 @@ void BrokerConnection::submit(Submission submission) {
       failedCalls.push_back({std::move(submission.call), *closed_});
     } else if (waiting_.empty() && canSendLocked(now)) {
       sendLocked(std::move(submission), failedCalls);
+    } else if (isExtra(channel_) && state_.state() == ConnectionState::State::Disconnected && !wantsConnection_ &&
+               waiting_.empty()) {
+      // The call would wait for an attempt that may hang, while the usual connection works.
+      failedCalls.push_back(
+          {std::move(submission.call), Error(ErrorCode::NetworkException, "the connection is closed")});
     } else if (waiting_.size() >= (channel_ == Channel::Coordinator ? kMaxWaitingForCoordinator : kMaxWaiting)) {
       failedCalls.push_back({std::move(submission.call),
                              Error(ErrorCode::NetworkException, "too many requests are waiting for one broker")});
@@ -181,6 +186,8 @@ ConnectionStatus BrokerConnection::status() const {
           .waiting = waiting_.size(),
           .retryAt = state_.retryAt(),
           .throttledUntil = throttledUntil_,
+          .lastWritten = state_.isReady() ? socket_->lastWritten() : TimePoint(),
+          .roundTrip = state_.isReady() ? socket_->roundTrip() : Duration::zero(),
           .lastFailure = lastFailure_};
 }
 
@@ -458,7 +465,7 @@ void BrokerConnection::startConnecting(FailedCalls& failedCalls) {
 
   setupTimeout_ = state_.startConnecting(owner_.random());
   socket_ = owner_.transport().connect(*endpoint, options, owner_.loop().now() + setupTimeout_, shared_from_this());
-  scheduleSlowConnectWarning(socket_.get(), owner_.loop().now() + kSlowConnect);
+  if (!isExtra(channel_)) scheduleSlowConnectWarning(socket_.get(), owner_.loop().now() + kSlowConnect);
 }
 
 void BrokerConnection::onOpen(net::Connection& connection) {
@@ -747,8 +754,9 @@ void BrokerConnection::onLoginEnded(const std::shared_ptr<net::Connection>& sock
     return;
   }
 
-  // The broker has refused the credential, so ask its provider early for a better one.
-  if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();
+  // The broker has refused the credential, so ask its provider early for a better one. It may refuse an extra
+  // connection only because it limits logins.
+  if (isLoginFailure(lifetime.error().code()) && !isExtra(channel_)) owner_.logins()->onRefused();
   // A new connection may succeed where a renewal fails, for example with a token for another principal. So a failed
   // renewal counts as a lost connection, and the waiting calls get one more attempt.
   const ErrorCode code = isRenewal ? ErrorCode::NetworkException : lifetime.error().code();
@@ -856,7 +864,9 @@ void BrokerConnection::onClosed(net::Connection& connection, const Error& reason
 }
 
 void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
-  reason = owner_.explainFailure(node_, std::move(reason));
+  // An extra connection that is refused must not stop the client, whose usual connection reports any real problem.
+  if (isExtra(channel_) && reason.fatal()) reason = Error(ErrorCode::NetworkException, causeOf(reason));
+  if (!isExtra(channel_)) reason = owner_.explainFailure(node_, std::move(reason));
   FailedCalls failedCalls;
   std::vector<Submission> rerouted;
   bool wasReady = false;
@@ -892,7 +902,7 @@ void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
   // The owner learns of the loss first, so that it does not choose this broker again for the rerouted calls. A
   // connection that may lack a login is logged as a failed attempt, not as an ordinary disconnect.
   reporter_.logLoss(reason, {.wasReady = wasReady && !mayNeedLogin, .wasLoggingIn = wasLoggingIn});
-  owner_.onConnectionLost(node_, reason);
+  if (wasReady || !isExtra(channel_)) owner_.onConnectionLost(node_, reason);
   failCalls(std::move(failedCalls));
   for (Submission& submission : rerouted) owner_.submitElsewhere(std::move(submission));
 }

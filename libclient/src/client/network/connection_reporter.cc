@@ -1,5 +1,6 @@
 #include "client/network/connection_reporter.h"
 
+#include <algorithm>
 #include <chrono>
 #include <new>
 #include <string_view>
@@ -12,7 +13,7 @@ namespace klamm::client {
 namespace {
 
 constexpr std::string_view kCannotLogIn = "cannot log in to ";
-constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
+constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator", "extra"};
 
 /// The size of a login request would reveal the length of the password.
 std::string frameSizeText(protocol::ApiKey api, std::uint64_t bytes) {
@@ -31,9 +32,8 @@ std::string ConnectionReporter::address() const {
 }
 
 std::string ConnectionReporter::name() const {
-  return formatted(
-      "{} ({})", address(),
-      node_ < 0 ? "bootstrap" : formatted("node {}, {}", node_, kChannelNames[static_cast<std::size_t>(channel_)]));
+  const char* const channel = kChannelNames[std::min(static_cast<std::size_t>(channel_), kChannels)];
+  return formatted("{} ({})", address(), node_ < 0 ? "bootstrap" : formatted("node {}, {}", node_, channel));
 }
 
 void ConnectionReporter::logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id,
@@ -66,7 +66,11 @@ void ConnectionReporter::logResponse(const InFlightRequests::Request& request, c
 }
 
 void ConnectionReporter::logLoss(const Error& reason, Phase phase) const {
-  if (reason.context().starts_with(kCannotLogIn))
+  if (isExtra(channel_) && reason.code() == ErrorCode::Cancelled)
+    owner_.log().debug("broker {}: closed: {}", name(), reason.message());
+  else if (isExtra(channel_) && !phase.wasReady)
+    owner_.log().info("broker {}: continuing without this connection: {}", name(), reason.message());
+  else if (reason.context().starts_with(kCannotLogIn))
     logFailedLogin(reason.context());
   else if (phase.wasLoggingIn && reason.code() != ErrorCode::Cancelled)
     logFailedLogin(formatted("{}{}: {}", kCannotLogIn, address(), causeWithoutAddress(address(), reason)));

@@ -6,7 +6,7 @@
 // nodes, with far lower ids, are addresses that the application has named for an admin call. A broker is *listed* if
 // the last metadata had it. It is *suspect* from rebootstrap() until the next metadata, because its address may now
 // belong to another broker. A kAnyNode call is one that any broker can serve, such as Metadata. It uses the general
-// channel, one of a node's three connections; the others are for fetches and for the coordinator.
+// channel, one of a node's three usual connections; the others are for fetches and for the coordinator.
 //
 // Invariants:
 // - A kAnyNode call is not routed to a direct node, a suspect broker, or one that the last metadata has omitted.
@@ -60,10 +60,18 @@ struct Rank {
   friend auto operator<=>(const Rank&, const Rank&) = default;
 };
 
-void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
-            const std::array<std::shared_ptr<BrokerConnection>, kChannels>& connections) {
-  std::copy_if(connections.begin(), connections.end(), std::back_inserter(list),
-               [](const auto& connection) { return connection != nullptr; });
+/// Adds the broker's connections to the list.
+void append(std::vector<std::shared_ptr<BrokerConnection>>& list, const auto& broker) {
+  const auto exists = [](const auto& connection) { return connection != nullptr; };
+  std::ranges::copy_if(broker.connections, std::back_inserter(list), exists);
+  std::ranges::copy_if(broker.extra, std::back_inserter(list), exists);
+}
+
+/// Returns the place of the channel's connection, or null if an extra channel has none yet.
+auto* slotOf(auto& broker, Channel channel) {
+  const auto index = static_cast<std::size_t>(channel);
+  if (!isExtra(channel)) return &broker.connections[index];
+  return index - kChannels < broker.extra.size() ? &broker.extra[index - kChannels] : nullptr;
 }
 
 /// Such a broker counts as unknown. Its entry remains while a connection is in use: if the broker returns, requests on
@@ -178,7 +186,7 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
       readmit(broker);
       // The broker is new or has moved. What we know about its old address no longer applies.
       if (broker.address.host != node.host || broker.address.port != node.port) {
-        append(outdated, broker.connections);  // another broker may have taken over the old address
+        append(outdated, broker);  // another broker may have taken over the old address
         broker.asCoordinator.reset();
         broker.failures = {};
         broker.hasResponded = false;
@@ -242,8 +250,9 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
       // The node has left. A broker keeps its entry while a connection is in use; see hasLeft(). The connections of an
       // erased node go to `retired_`, so that shutDown() can still fail their calls.
       broker.mustBeListed = true;
-      const bool keepsEntry = id >= 0 && std::ranges::any_of(broker.connections, isInUse);
-      append(gone, broker.connections);
+      const bool keepsEntry =
+          id >= 0 && (std::ranges::any_of(broker.connections, isInUse) || std::ranges::any_of(broker.extra, isInUse));
+      append(gone, broker);
       if (!keepsEntry) retired_.insert(retired_.end(), broker.connections.begin(), broker.connections.end());
       at = keepsEntry ? std::next(at) : brokers_.erase(at);
     }
@@ -278,7 +287,7 @@ void SocketNetworkClient::rebootstrap() {
       // Bootstrap addresses and direct nodes come from the application, so stale metadata cannot affect them.
       if (id < 0) continue;
       broker.isAddressSuspect = true;
-      append(suspects, broker.connections);
+      append(suspects, broker);
     }
   }
   for (const auto& connection : suspects)
@@ -338,7 +347,7 @@ Error SocketNetworkClient::explainFailure(NodeId node, Error reason) {
 std::vector<std::shared_ptr<BrokerConnection>> SocketNetworkClient::allConnections() const {
   std::vector<std::shared_ptr<BrokerConnection>> connections;
   MutexLock lock(mutex_);
-  for (const auto& [id, broker] : brokers_) append(connections, broker.connections);
+  for (const auto& [id, broker] : brokers_) append(connections, broker);
   for (const auto& weak : retired_) {
     if (auto connection = weak.lock()) connections.push_back(std::move(connection));
   }
@@ -374,6 +383,7 @@ void SocketNetworkClient::onConnectionLost(NodeId node, const Error& reason) {
   // A direct node is not in the metadata and gets no kAnyNode calls, so its loss affects neither.
   if (isDirect(node)) return;
   if (reason.code() == ErrorCode::RequestTimedOut) onTimeout(node);
+  closeExtraIfCrowded(node);
   if (node >= 0) {
     // Cancelled means that we closed the connection ourselves, which is no sign of stale metadata.
     if (reason.code() != ErrorCode::Cancelled) onBrokerLost(node);
@@ -394,6 +404,23 @@ void SocketNetworkClient::onBrokerLost(NodeId node) {
     if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.mustBeListed = true;
   }
   if (onLost_) onLost_(node);
+}
+
+/// A broker may limit a client's connections. The extra ones must not keep out those for metadata and heartbeats.
+void SocketNetworkClient::closeExtraIfCrowded(NodeId node) {
+  std::array<std::shared_ptr<BrokerConnection>, kChannels> usual;
+  std::vector<std::shared_ptr<BrokerConnection>> extra;
+  {
+    MutexLock lock(mutex_);
+    const auto at = brokers_.find(node);
+    if (at == brokers_.end() || at->second.extra.empty()) return;
+    usual = at->second.connections;
+    extra = at->second.extra;
+  }
+  if (std::ranges::none_of(usual, [](const auto& connection) { return connection && connection->failing(); })) return;
+  for (const auto& connection : extra) {
+    if (connection) connection->disconnect(Error(ErrorCode::Cancelled, "another connection to the broker has failed"));
+  }
 }
 
 /// The node's other connections still look ready, and each would take another timeout to fail.
@@ -448,7 +475,9 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::connectionTo(NodeId node,
   MutexLock lock(mutex_);
   const auto at = findKnown(brokers_, node);
   if (closed_ || at == brokers_.end()) return nullptr;
-  auto& connection = at->second.connections[static_cast<std::size_t>(channel)];
+  Broker& broker = at->second;
+  if (slotOf(broker, channel) == nullptr) broker.extra.resize(static_cast<std::size_t>(channel) - kChannels + 1);
+  auto& connection = *slotOf(broker, channel);
   if (!connection) connection = std::make_shared<BrokerConnection>(*this, node, channel);
   return connection;
 }
@@ -488,7 +517,8 @@ Error SocketNetworkClient::closedWith() const {
 std::shared_ptr<BrokerConnection> SocketNetworkClient::existing(NodeId node, Channel channel) const {
   MutexLock lock(mutex_);
   const auto at = findKnown(brokers_, node);
-  return at == brokers_.end() ? nullptr : at->second.connections[static_cast<std::size_t>(channel)];
+  const auto* slot = at == brokers_.end() ? nullptr : slotOf(at->second, channel);
+  return slot == nullptr ? nullptr : *slot;
 }
 
 void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<Call> call) {
@@ -621,6 +651,9 @@ void SocketNetworkClient::shutDown(const Error& reason) {
   }
   for (auto& [id, broker] : brokers) {
     for (const auto& connection : broker.connections) {
+      if (connection) connection->shutDown(reason);
+    }
+    for (const auto& connection : broker.extra) {
       if (connection) connection->shutDown(reason);
     }
   }

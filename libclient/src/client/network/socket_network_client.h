@@ -81,6 +81,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
     std::optional<net::Endpoint> asCoordinator = {};  ///< set if FindCoordinator has given another address
     std::shared_ptr<const NodeVersions> versions = {};
     std::array<std::shared_ptr<BrokerConnection>, kChannels> connections = {};
+    std::vector<std::shared_ptr<BrokerConnection>> extra = {};  ///< by channel, from kChannels on
     RecentFailures failures = {};
     bool isAddressSuspect = false;  ///< set by rebootstrap(): the address may now belong to another broker
     bool isOmitted = false;         ///< the last retain() did not list it
@@ -96,6 +97,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   struct EligibleNode;
   [[nodiscard]] std::vector<EligibleNode> candidates() const;
   void onBrokerLost(NodeId node);
+  void closeExtraIfCrowded(NodeId node);
   void onTimeout(NodeId node);
   void checkAddressMap(const std::vector<Node>& nodes);
   [[nodiscard]] NodeId leastLoaded();

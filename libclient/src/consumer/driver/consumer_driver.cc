@@ -620,6 +620,15 @@ void ConsumerDriver::runFetcher(TimePoint now) {
 
   for (Fetcher::Request& request : requests) sendFetch(fetcher_, std::move(request));
   for (Fetcher::Request& request : catchUps) sendFetch(catchUpFetcher_, std::move(request));
+  for (const client::LaneChange& change : fetcher_.takeLaneChanges()) changeLane(change);
+}
+
+void ConsumerDriver::changeLane(const client::LaneChange& change) {
+  client::perform(change, context_.network, settings_.group.requestTimeout,
+                  lifetime_.guard([this, node = change.node](const Error& error) {
+                    fetcher_.onLaneAttemptEnded(node, !error, context_.clock.now());
+                    continueFetching();
+                  }));
 }
 
 void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
@@ -632,33 +641,32 @@ void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   // The first bytes of a response let the main fetcher time it and send its next request early. A catch-up has no next
   // request.
   const bool isCatchUp = &fetcher == &catchUpFetcher_;
+  const FetchLane lane(request.node, request.lane);
   FetchCall::StartCallback onStart;
   FetchCall::PreviewCallback onPreview;
   if (!isCatchUp) {
-    onStart =
-        lifetime_.guard([this, node = request.node] { fetcher_.onFirstBytesArrived(node, context_.clock.now()); });
-    onPreview =
-        lifetime_.guard([this, node = request.node](const FetchPreview& preview) { onFetchPreview(node, preview); });
+    onStart = lifetime_.guard([this, lane] { fetcher_.onFirstBytesArrived(lane, context_.clock.now()); });
+    onPreview = lifetime_.guard([this, lane](const FetchPreview& preview) { onFetchPreview(lane, preview); });
   }
 
-  auto call =
-      std::make_unique<FetchCall>(std::move(request.body), options, std::move(onStart), std::move(onPreview),
-                                  lifetime_.guard([this, &fetcher, node = request.node, sentAt = context_.clock.now()](
-                                                      Result<protocol::FetchResponse> response) {
-                                    onFetchResponse(fetcher, node, sentAt, std::move(response));
-                                  }));
+  auto call = std::make_unique<FetchCall>(
+      std::move(request.body), options, std::move(onStart), std::move(onPreview),
+      lifetime_.guard([this, &fetcher, lane, sentAt = context_.clock.now()](Result<protocol::FetchResponse> response) {
+        onFetchResponse(fetcher, lane, sentAt, std::move(response));
+      }));
   // On the Fetch connection, a catch-up would wait until the broker has answered the request that it is holding.
-  context_.network.submit(request.node, isCatchUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
+  const client::Channel usual = isCatchUp ? client::Channel::General : client::Channel::Fetch;
+  context_.network.submit(lane.node, client::channelOf(lane.lane, usual), std::move(call));
 }
 
-void ConsumerDriver::onFetchPreview(client::NodeId node, const FetchPreview& preview) {
+void ConsumerDriver::onFetchPreview(FetchLane lane, const FetchPreview& preview) {
   // close() has dropped the fetch sessions, so there is nothing to apply a response to.
   if (isClosing_) return;
-  const bool maySendNext = fetcher_.onPreview(node, preview);
+  const bool maySendNext = fetcher_.onPreview(lane, preview);
   if (maySendNext) continueFetching();
 }
 
-void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
+void ConsumerDriver::onFetchResponse(Fetcher& fetcher, FetchLane lane, TimePoint sentAt,
                                      Result<protocol::FetchResponse> response) {
   // close() has dropped the fetch sessions, so there is nothing to apply a response to.
   if (isClosing_) return;
@@ -668,16 +676,19 @@ void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, Time
   if (const Error error = lost ? response.error() : Error(response->errorCode)) {
     const MutexLock lock(shared_.mutex);
     // A failed catch-up says nothing about the session's idle partitions, and no response would end their stall.
-    if (&fetcher == &fetcher_) log_.onFetchFailed(shared_.subscriptions.partitions(), node, error, now);
+    if (&fetcher == &fetcher_) log_.onFetchFailed(shared_.subscriptions.partitions(), lane, error, now);
     // The fetch is retried in any case. But a failed login, a malformed response or an unsupported version will not
     // pass by itself, and poll() would return nothing without saying why.
     if (lost && needsReport(error)) shared_.raise(error);
   }
 
   // Verifies the checksums outside the lock.
-  Fetcher::ValidatedResponse validated = fetcher.validateResponse(node, std::move(response), now);
+  Fetcher::ValidatedResponse validated = fetcher.validateResponse(lane, std::move(response), now);
   validated.sentAt = sentAt;
-  log_.onFetchResponse(validated, node, now);
+  if (fetcher.isWatched(validated))
+    validated.linkRoundTrip =
+        context_.network.status(lane.node, client::channelOf(lane.lane, client::Channel::Fetch)).roundTrip;
+  log_.onFetchResponse(validated, now);
   const std::vector<client::LeaderHint> hints = std::move(validated.hints);
   const std::vector<Node> nodes = std::move(validated.nodes);
 

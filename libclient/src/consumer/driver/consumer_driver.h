@@ -149,9 +149,9 @@ class ConsumerDriver {
   void sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node);
   void runFetcher(TimePoint now);
   void sendFetch(Fetcher& fetcher, Fetcher::Request request);
-  void onFetchPreview(client::NodeId node, const FetchPreview& preview);
-  void onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
-                       Result<protocol::FetchResponse> response);
+  void changeLane(const client::LaneChange& change);
+  void onFetchPreview(FetchLane lane, const FetchPreview& preview);
+  void onFetchResponse(Fetcher& fetcher, FetchLane lane, TimePoint sentAt, Result<protocol::FetchResponse> response);
   void onCoordinatorChanged(const Status& status);
   void onClusterChanged(const client::Snapshot& cluster);
   void matchPattern(const client::ClusterSnapshot& cluster, TimePoint now);

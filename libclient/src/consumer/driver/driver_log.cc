@@ -32,22 +32,23 @@ DriverLog::DriverLog(const Log& log, const std::string& groupId)
                         .advice = "the coordinator removes a member after session.timeout.ms, or after the broker's "
                                   "group.consumer.session.timeout.ms with group.protocol=consumer"}) {}
 
-void DriverLog::onFetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error,
-                              TimePoint now) {
+void DriverLog::onFetchFailed(const AssignedPartitions& partitions, FetchLane lane, const Error& error, TimePoint now) {
+  // The partitions of an extra lane just move. If they are idle then, no response would end their stall.
+  if (lane.lane > 0) return;
   // An incremental fetch names only the partitions that have changed (KIP-227), but its failure stalls the whole
   // session.
   for (const auto& [name, state] : partitions) {
-    if (state.sessionNode == node) fetches_.fail(name, error, now, {.node = node});
+    if (state.sessionNode == lane.node && state.lane == 0) fetches_.fail(name, error, now, {.node = lane.node});
   }
 }
 
-void DriverLog::onFetchResponse(const Fetcher::ValidatedResponse& response, client::NodeId node, TimePoint now) {
+void DriverLog::onFetchResponse(const Fetcher::ValidatedResponse& response, TimePoint now) {
   // An offset that is out of range is not retried: poll() resets the position, or throws.
   for (const Fetcher::PartitionResult& partition : response.partitions) {
     if (partition.error == ErrorCode::None)
       fetches_.succeed(*partition.name, now);
     else if (partition.error != ErrorCode::OffsetOutOfRange)
-      fetches_.fail(*partition.name, partition.error, now, {.node = node});
+      fetches_.fail(*partition.name, partition.error, now, {.node = response.from.node});
   }
 }
 

@@ -21,8 +21,8 @@ class DriverLog {
   DriverLog(const Log& log, const std::string& groupId);
 
   /// Reports a Fetch that has failed as a whole.
-  void onFetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error, TimePoint now);
-  void onFetchResponse(const Fetcher::ValidatedResponse& response, client::NodeId node, TimePoint now);
+  void onFetchFailed(const AssignedPartitions& partitions, FetchLane lane, const Error& error, TimePoint now);
+  void onFetchResponse(const Fetcher::ValidatedResponse& response, TimePoint now);
   /// Reports the partitions that have no leader, or do not exist in their topic.
   void checkLeaders(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster, TimePoint now);
   /// Reports the partitions in which an open transaction holds back a read_committed consumer. Cheap to call often.

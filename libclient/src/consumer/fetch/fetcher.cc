@@ -5,7 +5,8 @@
 // - Its nextFetch is the offset after its buffered records. Records are buffered only if they continue exactly there.
 // - Its fetch limit is max.partition.fetch.bytes, unless FetchGrowth has raised it (grownLimit) out of a budget that
 //   the partitions share. A ParallelConsumer's FetchBudget lowers it for a backlog, or makes that wait.
-// - A broker has at most one request whose response has not been previewed (inFlight). A preview reads the batch
+// - A broker has one connection for fetches, or several on a long link: its lanes.
+// - A lane has at most one request whose response has not been previewed (inFlight). A preview reads the batch
 //   headers of a response that is still arriving, and predicts the next offsets. The next request then leaves early,
 //   and the broker works while we receive. A prediction may be wrong.
 // - Every change to a partition marks it, and plan() visits only marked partitions. A partition is idle, and loses its
@@ -83,7 +84,7 @@ std::optional<Fetcher::Route> Fetcher::usableRoute(PartitionState& state, const 
 
   // The partition is backing off after an error. Its broker's next request leaves it out; see startRequests().
   if (state.retryAt > now) {
-    if (route.node >= 0) brokers_[route.node].awaitsBackoff = true;
+    if (route.node >= 0) brokers_[{route.node, state.lane}].awaitsBackoff = true;
     retryBy(state.retryAt);
     return std::nullopt;
   }
@@ -167,7 +168,7 @@ bool Fetcher::mayBeIdle(const PartitionState& state) const noexcept {
 }
 
 void Fetcher::noteFailingBrokers(TimePoint now) {
-  for (auto& [node, broker] : brokers_) {
+  for (auto& [lane, broker] : brokers_) {
     const std::optional<InFlight>& request = broker.inFlight;
     const bool isSilent = request && !request->firstBytesAt && !broker.arriving &&
                           now - request->awaitedSince > settings_.maxWait + kSilenceTime;
@@ -179,26 +180,30 @@ void Fetcher::noteFailingBrokers(TimePoint now) {
 
 bool Fetcher::isWithinBudget(PartitionState& state, const std::optional<Route>& route) {
   // The partitions of a broker that does not respond would end up with all the grants. So they are retried without any.
-  const bool wantsFetch = route && !brokers_[route->node].isFailing;
+  const bool wantsFetch = route && !brokers_[{route->node, route->lane}].isFailing;
   budget_->update(state, wantsFetch);
   if (!route || state.budget.grantedBytes == 0) return !state.budget.ticket;
 
   // A grant covers one response. Fetching ahead of it would pass the waiters.
-  return !budget_->hasWaiters() || predictedOffset(brokers_[route->node], state) == state.nextFetch;
+  return !budget_->hasWaiters() || predictedOffset(brokers_[{route->node, route->lane}], state) == state.nextFetch;
 }
 
 bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
   // A partition that has moved or cannot be fetched leaves its old session, or that broker would keep sending it.
   std::optional<Route> route = usableRoute(state, cluster, now);
+  const FetchLane before(state.sessionNode, state.lane);
+  const bool isMoving = route && !chooseLane(state, *route);
   if (budget_ != nullptr && !isWithinBudget(state, route)) route.reset();
-  const client::NodeId before = std::exchange(state.sessionNode, route ? route->node : -1);
-  if (before >= 0 && before != state.sessionNode) brokers_[before].session.drop(*state.name);
+  if (isMoving) route.reset();
+  state.sessionNode = route ? route->node : -1;
+  if (before.node >= 0 && before != FetchLane(state.sessionNode, state.lane))
+    brokers_[before].session.drop(*state.name);
 
-  // A fetchable partition without a route waits for a backoff or for metadata, so the next plan must visit it again.
-  // One that waits for a grant is marked when it gets that.
+  // A fetchable partition without a route waits for a backoff, for metadata or for its former lane, so the next plan
+  // must visit it again. One that waits for a grant is marked when it gets that.
   if (!route) return (!state.fetchable() || state.budget.ticket) && mayBeIdle(state);
 
-  Broker& broker = brokers_[route->node];
+  Broker& broker = brokers_[{route->node, route->lane}];
   RequestedPartition requested = requestFor(broker, state, *route);
   const bool isPredicted = requested.isPredicted;
   const bool wasSent = want(broker, state, std::move(requested));
@@ -222,7 +227,7 @@ bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, Ti
 
   // Only a long poll that lacks this position delays the partition. Without a request in flight, the main fetcher's
   // next one includes it. While a response is arriving, the broker is sending and not waiting.
-  const auto found = main_->brokers_.find(node);
+  const auto found = main_->brokers_.find({node, state.lane});
   if (found == main_->brokers_.end() || !found->second.inFlight || found->second.arriving) return false;
   const RequestedPartition* sent = found->second.session.find(state.name->topic, {}, state.name->partition);
   if (sent != nullptr && sent->incarnation == state.incarnation) return false;
@@ -264,14 +269,14 @@ void Fetcher::checkIdlePartitions(const AssignedPartitions& partitions, const cl
     const Route route = routeOf(state, cluster, now);
     KLAMM_CHECK(route.node == state.sessionNode && !route.isReplicaOffline && state.retryAt <= now);
     KLAMM_CHECK(state.readFrom == state.topicId && (route.topicId.isZero() || route.topicId == state.topicId));
-    const Broker& broker = brokers_.at(state.sessionNode);
+    const Broker& broker = brokers_.at({state.sessionNode, state.lane});
     const RequestedPartition* wanted = broker.session.wanted(name);
     KLAMM_CHECK(wanted != nullptr && *wanted == requestFor(broker, state, route));
     const RequestedPartition* sent = broker.session.find(name.topic, {}, name.partition);
     KLAMM_CHECK(sent != nullptr && sent->incarnation == state.incarnation);
   }
 
-  for (const auto& [node, broker] : brokers_) inSessions -= broker.session.wantedCount();
+  for (const auto& [lane, broker] : brokers_) inSessions -= broker.session.wantedCount();
   KLAMM_CHECK(inSessions == 0);
 }
 
@@ -279,14 +284,15 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
   AssignedPartitions& partitions = subscriptions.partitions();
 
   // A preview changes the offset to request, but not the partition's state, so nothing else marks these partitions.
-  for (const auto& [node, broker] : brokers_) {
+  for (const auto& [lane, broker] : brokers_) {
     if (!broker.arriving) continue;
     for (const RequestedPartition& requested : broker.arriving->previewed)
       partitions.edit(requested.name, requested.incarnation);
   }
 
-  const FetchInputs current{.clusterVersion = cluster.version, .assignmentVersion = partitions.version()};
-  // New metadata, a new assignment or an expired follower can change the request of any partition.
+  const FetchInputs current{
+      .clusterVersion = cluster.version, .assignmentVersion = partitions.version(), .laneLayouts = reviewLanes(now)};
+  // New metadata, a new assignment, other lanes or an expired follower can change the request of any partition.
   const bool isUpToDate = inputs_ == current && now < replicaExpiry_;
   // The check visits every partition, so only simulations run it. It precedes the periodic full scan, which would
   // repair a missing mark.
@@ -296,7 +302,7 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
 
   // Refill the sessions, which also removes the partitions that are no longer assigned.
   subscriptions.markAll();
-  for (auto& [node, broker] : brokers_) broker.session.dropAll();
+  for (auto& [lane, broker] : brokers_) broker.session.dropAll();
   inputs_ = current;
   replicaExpiry_ = TimePoint::max();
   // A consumer without partitions needs no timer.
@@ -317,7 +323,6 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
   retryAt_ = TimePoint::max();
 
   AssignedPartitions& partitions = subscriptions.partitions();
-  std::size_t buffered = 0;
   if (main_ == nullptr) {
     if (budget_ != nullptr) noteFailingBrokers(now);
     markAffected(subscriptions, cluster, now);
@@ -328,24 +333,22 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
     }
   } else {
     // The catch-up fetcher chooses its partitions afresh each time. The marks belong to the main fetcher.
-    for (auto& [node, broker] : brokers_) broker.session.dropAll();
+    for (auto& [lane, broker] : brokers_) broker.session.dropAll();
     for (PartitionState* state : partitions.marked()) planCatchUp(*state, cluster, now);
   }
 
-  // poll() does not drain a paused partition, so counting its records could stop all others until it is resumed.
-  for (const PartitionState* state : partitions.marked()) {
-    if (!state->paused) buffered += state->bufferedBytes;
-  }
+  const std::size_t buffered = bufferedIn(partitions);
+  if (main_ == nullptr) updateReadAhead(buffered, now);
   return startRequests(buffered, now);
 }
 
 std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimePoint now) {
   // When the buffer is full, pause fetching from all brokers. If they competed for the remaining space, one could
-  // starve. An empty buffer is never full, even with a fetch.max.bytes of 0.
-  const bool full = buffered > 0 && buffered >= static_cast<std::size_t>(settings_.maxBytes);
+  // starve.
+  const bool full = buffered > (main_ != nullptr ? main_ : this)->bufferLimit();
 
   std::vector<Request> requests;
-  for (auto& [node, broker] : brokers_) {
+  for (auto& [lane, broker] : brokers_) {
     const bool held = std::exchange(broker.held, false);
     const bool awaitsBackoff = std::exchange(broker.awaitsBackoff, false);
     FirstReads firstReads = std::exchange(broker.firstReads, {});
@@ -360,18 +363,19 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
       broker.inFlight = InFlight{.sentAt = now, .awaitedSince = now, .firstReads = std::move(firstReads)};
       // A partition in its backoff is left out. A full long poll would prolong that backoff to fetch.max.wait.ms.
       const Duration maxWait = awaitsBackoff ? std::min(settings_.maxWait, settings_.retryBackoff) : settings_.maxWait;
-      requests.push_back(makeRequest(node, broker.session, maxWait));
+      requests.push_back(makeRequest(lane, broker.session, maxWait));
     }
   }
   return requests;
 }
 
-Fetcher::Request Fetcher::makeRequest(client::NodeId node, FetchSession& session, Duration maxWait) const {
+Fetcher::Request Fetcher::makeRequest(FetchLane lane, FetchSession& session, Duration maxWait) {
   Request request;
-  request.node = node;
+  request.node = lane.node;
+  request.lane = lane.lane;
   request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(maxWait).count());
   request.body.minBytes = settings_.minBytes;
-  request.body.maxBytes = settings_.maxBytes;
+  request.body.maxBytes = requestSize(lane, session);
   request.body.isolationLevel = settings_.readCommitted ? 1 : 0;
   request.body.rackId = settings_.rack;
   session.fill(request.body);
@@ -383,6 +387,9 @@ Fetcher::Request Fetcher::makeRequest(client::NodeId node, FetchSession& session
     request.body.maxWaitMs = 0;
     request.body.sessionEpoch = -1;
   }
+  // An extra lane gets partitions with a backlog, which every request names anyway. Its session would only take one of
+  // the broker's 1,000 from another client.
+  if (lane.lane > 0) request.body.sessionEpoch = -1;
   return request;
 }
 
@@ -418,13 +425,13 @@ Fetcher::PartitionResult Fetcher::validatePartition(const RequestedPartition& re
   return result;
 }
 
-void Fetcher::onFirstBytesArrived(client::NodeId node, TimePoint now) {
-  if (auto& request = brokers_[node].inFlight) request->firstBytesAt = now;
+void Fetcher::onFirstBytesArrived(FetchLane lane, TimePoint now) {
+  if (auto& request = brokers_[lane].inFlight) request->firstBytesAt = now;
 }
 
-bool Fetcher::onPreview(client::NodeId node, const FetchPreview& preview) {
-  Broker& broker = brokers_[node];
-  // Only one response per broker is previewed at a time.
+bool Fetcher::onPreview(FetchLane lane, const FetchPreview& preview) {
+  Broker& broker = brokers_[lane];
+  // Only one response per lane is previewed at a time.
   // Both tests are only safeguards: a call previews once, and a connection completes a response before the next begins.
   if (!broker.inFlight || broker.arriving) return false;
 
@@ -493,10 +500,10 @@ void Fetcher::validatePartitions(protocol::FetchResponse& response, const InFlig
   }
 }
 
-Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
+Fetcher::ValidatedResponse Fetcher::validateResponse(FetchLane lane, Result<protocol::FetchResponse> response,
                                                      TimePoint now) {
-  ValidatedResponse result;
-  Broker& broker = brokers_[node];
+  ValidatedResponse result{.from = lane};
+  Broker& broker = brokers_[lane];
   // A connection delivers responses in order, so a previewed request is the older one.
   const bool wasPreviewed = broker.arriving.has_value();
   std::optional<InFlight>& oldest = wasPreviewed ? broker.arriving : broker.inFlight;
@@ -508,7 +515,7 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
   if (!response) {
     session.onFailed();
     broker.retryAt = now + settings_.retryBackoff;
-    result.lostNode = node;
+    result.isLost = true;
     result.timedOut = response.error().code() == ErrorCode::RequestTimedOut;
     return result;
   }
@@ -559,7 +566,7 @@ bool Fetcher::alignWithBuffered(PartitionResult& result, const PartitionState& s
 void Fetcher::applyLostResponse(const ValidatedResponse& result, AssignedPartitions& partitions) {
   for (const auto& [name, state] : partitions) {
     // Fall back from an unresponsive follower to the leader.
-    if (state.preferredReplica == result.lostNode) partitions.mark(state).preferredReplica = -1;
+    if (state.preferredReplica == result.from.node) partitions.mark(state).preferredReplica = -1;
     // Large responses may be the cause, above all of a timeout. A retry of the same size could fail for ever.
     if (state.grownLimit > 0) partitions.mark(state).grownLimit = result.timedOut ? 0 : state.grownLimit / 2;
   }
@@ -568,7 +575,8 @@ void Fetcher::applyLostResponse(const ValidatedResponse& result, AssignedPartiti
 bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
   AssignedPartitions& partitions = subscriptions.partitions();
   bool refresh = result.wantsNewMetadata;
-  if (result.lostNode >= 0) applyLostResponse(result, partitions);
+  if (main_ == nullptr) reportToLanes(result, partitions, now);
+  if (result.isLost) applyLostResponse(result, partitions);
   if (result.isThrottled) {
     // Apache Kafka returns no records if they would exceed the quota, so a grown fetch might never succeed.
     for (PartitionState* state : partitions.marked()) state->grownLimit = 0;
@@ -582,6 +590,7 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
   // responses, since a catch-up is not timed. After a throttle, they must stay reset.
   const bool adapts = settings_.growthBudget > 0 && main_ == nullptr && !result.isThrottled;
   Samples samples;
+  bool leavesBacklog = false;
   for (PartitionResult& partition : result.partitions) {
     PartitionState* state = partitions.edit(partition.name, partition.incarnation);
     if (state == nullptr) continue;  // the position has jumped
@@ -621,13 +630,18 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
     FetchGrowth::Sample sample{.bytes = partition.records->sizeInBytes(),
                                .applicationKeepsUp = state->bufferedBytes == 0,
                                .timing = result.timing};
+    const std::size_t wasBuffered = state->bufferedBytes;
     applyRecords(partition, *state, buffer, now);
+    readAhead_.onFetched(state->bufferedBytes - wasBuffered);
     sample.isBehind = isBehind(*state);
+    leavesBacklog = leavesBacklog || sample.isBehind;
     // Only a partition with a backlog can grow, and only one that has grown can shrink.
     if (adapts && (sample.isBehind || limitOf(*state) > settings_.partitionMaxBytes))
       samples.emplace_back(state, sample);
   }
   if (!samples.empty()) adaptLimits(samples, partitions, now);
+  // Without a backlog, the estimate may be the time of a long poll.
+  brokers_[result.from].backlogRoundTrip = leavesBacklog ? result.timing.roundTrip : Duration::zero();
   return refresh;
 }
 
@@ -724,14 +738,14 @@ bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBu
 
 std::vector<Fetcher::Request> Fetcher::closeSessions() {
   std::vector<Request> requests;
-  for (auto& [node, broker] : brokers_) {
+  for (auto& [lane, broker] : brokers_) {
     const FetchSession session = std::exchange(broker.session, {});
     // With id 0, the broker has no session for us.
     if (session.id() == 0) continue;
 
     // Epoch -1 closes a session (KIP-227). It would otherwise occupy the broker's cache until it is evicted.
     Request request;
-    request.node = node;
+    request.node = lane.node;
     request.body.minBytes = 0;
     request.body.sessionId = session.id();
     request.body.sessionEpoch = -1;

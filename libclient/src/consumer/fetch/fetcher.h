@@ -14,12 +14,13 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "client/metadata/metadata.h"
-#include "client/network/network_client.h"
+#include "client/network/lanes.h"
 #include "consumer/fetch/fetch_buffer.h"
 #include "consumer/fetch/fetch_growth.h"
 #include "consumer/fetch/fetch_preview.h"
 #include "consumer/fetch/fetch_session.h"
 #include "consumer/fetch/fetched_partition.h"
+#include "consumer/fetch/read_ahead.h"
 #include "consumer/subscription/subscription_state.h"
 #include "protocol/01_fetch.h"
 
@@ -31,6 +32,8 @@ struct FetchSettings {
   std::int32_t maxBytes = 50 * 1024 * 1024;                ///< fetch.max.bytes of a request; see Fetcher
   std::int32_t partitionMaxBytes = 1024 * 1024;            ///< max.partition.fetch.bytes
   std::int32_t growthBudget = 0;                           ///< see FetchGrowth; 0 keeps partitionMaxBytes fixed
+  bool adaptsReadAhead = false;                            ///< a ReadAhead lowers maxBytes
+  std::size_t maxLanes = 1;                                ///< klamm.max.connections.per.broker
   Duration maxWait = std::chrono::milliseconds(500);       ///< fetch.max.wait.ms
   bool checkCrcs = true;                                   ///< check.crcs
   bool readCommitted = false;                              ///< isolation.level
@@ -40,12 +43,20 @@ struct FetchSettings {
   Duration metadataMaxAge = std::chrono::minutes(5);       ///< metadata.max.age.ms, for the choice of a replica
 };
 
-/// Plans Fetch requests, with at most one unanswered request per broker. Handles responses in two steps:
+/// One of the connections on which a consumer fetches from a broker; see client::Lanes. Threading: value type.
+struct FetchLane {
+  FetchLane(client::NodeId broker, std::size_t number = 0) noexcept : node(broker), lane(number) {}
+  client::NodeId node;
+  std::size_t lane;
+  friend auto operator<=>(const FetchLane&, const FetchLane&) = default;
+};
+
+/// Plans Fetch requests, with at most one unanswered request per lane. Handles responses in two steps:
 /// validateResponse() scans the bytes without touching shared state, and apply() advances the partitions.
 ///
-/// Fetching from a broker pauses while any of its partitions has more than its limit buffered. All fetching pauses
-/// while unpaused partitions have fetch.max.bytes buffered. With onPreview(), the next request can be sent before a
-/// response is complete:
+/// A lane pauses while any of its partitions has more than its limit buffered. All fetching pauses while unpaused
+/// partitions have fetch.max.bytes buffered, or more than the ReadAhead allows. With onPreview(), the next request can
+/// be sent before a response is complete:
 ///
 ///     buffered, one partition:   [response 1: being read][response 2] | hold      until response 1 is drained
 ///     begun, nothing buffered:   [response 3: arriving] <-- [request 4]
@@ -62,12 +73,18 @@ class Fetcher {
 
   struct Request {
     client::NodeId node = -1;
+    std::size_t lane = 0;
     protocol::FetchRequest body = {};
     bool topicIds = false;  ///< if false, use version 12 or earlier
   };
   /// Returns the requests to send now and marks them as in flight.
   [[nodiscard]] std::vector<Request> plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
                                           TimePoint now);
+  /// Returns the extra connections to open or to close after a plan().
+  [[nodiscard]] std::vector<client::LaneChange> takeLaneChanges();
+  void onLaneAttemptEnded(client::NodeId node, bool isOpen, TimePoint now) {
+    lanes_.at(node).onAttemptEnded(isOpen, now);
+  }
   /// Returns true if the last plan() delayed a fetch until the application takes records.
   [[nodiscard]] bool held() const noexcept { return held_; }
   /// Returns true if the last plan() found a partition with an unknown leader or preferred follower.
@@ -100,19 +117,23 @@ class Fetcher {
     std::vector<client::LeaderHint> hints = {};
     std::vector<Node> nodes = {};  ///< addresses that came with the hints
     std::size_t bytes = 0;         ///< total size of the record batches
-    FirstReads firstReads = {};    ///< those without an error, even if the response omits them as idle
-    client::NodeId lostNode = -1;  ///< the broker whose response was lost, or -1
+    FetchLane from = -1;
+    FirstReads firstReads = {};  ///< those without an error, even if the response omits them as idle
+    bool isLost = false;
     bool timedOut = false;
     bool isThrottled = false;
     bool wantsNewMetadata = false;  ///< a top-level error suggests stale metadata
     FetchTiming timing = {};
     TimePoint sentAt = {};
+    Duration linkRoundTrip = {};  ///< ConnectionStatus::roundTrip, if isWatched()
   };
+  /// Returns true if the response counts for the number of lanes.
+  [[nodiscard]] bool isWatched(const ValidatedResponse& response) const;
   /// Notes that the first bytes of a response have arrived. Optional for a response that arrives in one piece.
-  void onFirstBytesArrived(client::NodeId node, TimePoint now);
-  /// Handles the start of a response. Returns true if the next request to `node` need not wait for the rest.
-  [[nodiscard]] bool onPreview(client::NodeId node, const FetchPreview& preview);
-  [[nodiscard]] ValidatedResponse validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
+  void onFirstBytesArrived(FetchLane lane, TimePoint now);
+  /// Handles the start of a response. Returns true if the next request on `lane` need not wait for the rest.
+  [[nodiscard]] bool onPreview(FetchLane lane, const FetchPreview& preview);
+  [[nodiscard]] ValidatedResponse validateResponse(FetchLane lane, Result<protocol::FetchResponse> response,
                                                    TimePoint now);
   /// Applies a validated response. Returns true if the metadata needs a refresh.
   [[nodiscard]] bool apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer,
@@ -136,21 +157,28 @@ class Fetcher {
     std::vector<RequestedPartition> previewed = {};
     std::map<const TopicPartition*, Prediction> predictions = {};  ///< by the names in `previewed`
   };
+  /// The state of one lane.
   struct Broker {
     FetchSession session = {};
     std::optional<InFlight> inFlight = {};  ///< the session's last request
     std::optional<InFlight> arriving = {};  ///< partially received; it precedes inFlight
     TimePoint retryAt = {};                 ///< set from a failure until the next response
     RoundTripEstimate roundTrip = {};
-    bool isFailing = false;  ///< only set with a FetchBudget
+    Duration backlogRoundTrip = {};  ///< that estimate, if the last response has left a backlog
+    bool isFailing = false;          ///< only set with a FetchBudget
     // Collected by plan().
     bool held = false;
     bool awaitsBackoff = false;  ///< its request leaves out a partition, and so must not outlast the backoff
     FirstReads firstReads = {};
+
+    [[nodiscard]] bool hasBacklog() const noexcept {
+      return backlogRoundTrip > Duration::zero() && session.wantedCount() > 0;
+    }
   };
   /// Where the metadata says to fetch a partition.
   struct Route {
     client::NodeId node = -1;  ///< -1 if the leader is unknown
+    std::size_t lane = 0;
     Uuid topicId = {};
     std::int32_t leaderEpoch = -1;
     bool fromReplica = false;
@@ -160,6 +188,7 @@ class Fetcher {
   struct FetchInputs {
     std::uint64_t clusterVersion = 0;
     std::uint64_t assignmentVersion = 0;
+    std::uint64_t laneLayouts = 0;
     friend bool operator==(const FetchInputs&, const FetchInputs&) = default;
   };
   using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
@@ -175,6 +204,22 @@ class Fetcher {
   [[nodiscard]] std::optional<Route> usableRoute(PartitionState& state, const client::ClusterSnapshot& cluster,
                                                  TimePoint now);
   void noteFailingBrokers(TimePoint now);
+
+  // These are in fetcher_lanes.cc.
+  [[nodiscard]] client::Lanes& lanesOf(client::NodeId node);
+  /// Returns a number that changes whenever partitions may have to move.
+  [[nodiscard]] std::uint64_t reviewLanes(TimePoint now);
+  /// Sets the lane of the route. Returns false if the partition must first wait for a response on its former lane.
+  [[nodiscard]] bool chooseLane(PartitionState& state, Route& route);
+  [[nodiscard]] bool awaitsResponse(FetchLane lane, const PartitionState& state) const;
+  /// Call it before the response's records enter the buffer.
+  void reportToLanes(const ValidatedResponse& result, const AssignedPartitions& partitions, TimePoint now);
+  [[nodiscard]] static std::size_t bufferedIn(const AssignedPartitions& partitions) noexcept;
+  /// Returns the most that may be buffered without a pause.
+  [[nodiscard]] std::size_t bufferLimit() const noexcept;
+  void updateReadAhead(std::size_t buffered, TimePoint now) noexcept;
+  [[nodiscard]] std::int32_t requestSize(FetchLane lane, const FetchSession& session);
+
   /// Updates the partition in the FetchBudget. Returns false if the next request must leave it out.
   [[nodiscard]] bool isWithinBudget(PartitionState& state, const std::optional<Route>& route);
   /// Updates the partition in the sessions. Returns true if it is idle.
@@ -188,7 +233,7 @@ class Fetcher {
   [[nodiscard]] bool mayBeIdle(const PartitionState& state) const noexcept;
   [[nodiscard]] bool shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now);
   [[nodiscard]] std::vector<Request> startRequests(std::size_t buffered, TimePoint now);
-  [[nodiscard]] Request makeRequest(client::NodeId node, FetchSession& session, Duration maxWait) const;
+  [[nodiscard]] Request makeRequest(FetchLane lane, FetchSession& session, Duration maxWait);
   [[nodiscard]] static std::int64_t predictedOffset(const Broker& broker, const PartitionState& state);
   [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
   [[nodiscard]] static FetchTiming measure(Broker& broker, const InFlight& request, TimePoint now);
@@ -209,7 +254,9 @@ class Fetcher {
 
   FetchSettings settings_;
   const Fetcher* main_;
-  std::map<client::NodeId, Broker> brokers_;
+  std::map<FetchLane, Broker> brokers_;
+  std::map<client::NodeId, client::Lanes> lanes_;  ///< only the main fetcher has any
+  ReadAhead readAhead_;
   std::optional<FetchInputs> inputs_;           ///< at the last full scan
   TimePoint replicaExpiry_ = TimePoint::max();  ///< no idle partition's preferred replica expires earlier
   TimePoint nextFullScan_ = TimePoint::max();

@@ -152,6 +152,9 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
   settings.fetch.partitionMaxBytes = config.get(key::maxPartitionFetchBytes, kConsumer);
   // Fetches may grow past the default for speed, but a limit that the application has set is obeyed.
   if (!config.has(key::maxPartitionFetchBytes.name)) settings.fetch.growthBudget = FetchGrowth::kBudget;
+  settings.fetch.adaptsReadAhead =
+      !config.has(key::maxPartitionFetchBytes.name) && !config.has(key::fetchMaxBytes.name);
+  settings.fetch.maxLanes = static_cast<std::size_t>(config.get(key::klammMaxConnectionsPerBroker, kConsumer));
   settings.fetch.maxWait = config.get(key::fetchMaxWaitMs, kConsumer);
   settings.fetch.checkCrcs = config.get(key::checkCrcs, kConsumer);
   settings.fetch.readCommitted = config.get(key::isolationLevel, kConsumer) == "read_committed";

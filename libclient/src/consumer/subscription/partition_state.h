@@ -15,6 +15,7 @@
 #include "base/pending_response.h"
 #include "base/state_table.h"
 #include "base/uuid.h"
+#include "client/network/lanes.h"
 #include "consumer/subscription/log_identity.h"
 #include "consumer/subscription/reset_policy.h"
 
@@ -106,7 +107,9 @@ struct PartitionState {
   std::int32_t generation = -1;
   bool wasLeftOut = false;  ///< an assignment has lacked the partition since it was revoked
   std::int64_t nextFetch = 0;
-  std::int32_t sessionNode = -1;    ///< the broker whose fetch session wants the partition, or -1
+  std::int32_t sessionNode = -1;  ///< the broker whose fetch session wants the partition, or -1
+  std::size_t lane = 0;           ///< of that session, or of the last one
+  client::LanePlace place = {};
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
   std::uint64_t incarnation = 0;
   std::size_t bufferedBytes = 0;

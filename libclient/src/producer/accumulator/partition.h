@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "client/network/network_client.h"
+#include "client/network/lanes.h"
 #include "producer/accumulator/batch.h"
 #include "producer/accumulator/broker_backpressure.h"
 #include "producer/accumulator/spin_lock.h"
@@ -104,6 +104,8 @@ struct PartitionSendState {
   client::NodeId leader = -1;
   std::int32_t leaderEpoch = -1;
   std::size_t inFlight = 0;
+  std::size_t lane = 0;  ///< of the batches in flight
+  client::LanePlace place = {};
   bool isLastAlone = false;  ///< no batch may follow the last one until it has a response
   bool wasDrained = false;   ///< the queue has had its turn, and goes to the end of the line
   TimePoint acknowledgedAt = TimePoint::min();

@@ -135,7 +135,7 @@ Sender::Sender(RecordAccumulator& accumulator, const client::NetworkClient& netw
 // ---- requests -------------------------------------------------------------------------------------------------------
 
 TimePoint Sender::drain(TimePoint now, SenderActions& actions) {
-  TimePoint next = TimePoint::max();
+  TimePoint next = reviewLanes(now, actions);
   for (BrokerState* node : activeNodes_) {
     node->ready.clear();
     node->lingering.clear();
@@ -251,12 +251,15 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Sende
   if (transactions_ != nullptr && !isInTransaction(queue))
     return TimePoint::max();  // the coordinator's response will drive again
 
-  // The hint tells send() whether this broker is at its in-flight limit. Application threads read it all the time, so
-  // it is written only when it changes. A broker becomes active with its first queue of this drain.
-  std::unique_ptr<BrokerState>& node = nodes_[stateOf(queue).leader];
-  if (node == nullptr) node = std::make_unique<BrokerState>(stateOf(queue).leader, settings_.maxInFlight, now);
+  std::unique_ptr<BrokerLanes>& lanes = nodes_[stateOf(queue).leader];
+  if (lanes == nullptr) lanes = std::make_unique<BrokerLanes>(stateOf(queue).leader, settings_, network_, now);
+  BrokerState* const node = lanes->laneFor(stateOf(queue), now);
+  if (node == nullptr) return TimePoint::max();  // the response will drive again
+
+  // The hint tells send() whether this lane is at its in-flight limit. Application threads read it all the time, so
+  // it is written only when it changes. A lane becomes active with its first queue of this drain.
   if (queue.hints.broker.load() != &node->backpressure) queue.hints.broker.store(&node->backpressure);
-  if (node->ready.empty() && node->lingering.empty()) activeNodes_.push_back(node.get());
+  if (node->ready.empty() && node->lingering.empty()) activeNodes_.push_back(node);
 
   // Is its batch ready? Nothing lingers during a flush, a close or a wait for memory. A thread that blocks on a
   // record's future adds no more records, so its batch stops lingering too, unless such threads should share a request.
@@ -291,6 +294,12 @@ bool Sender::isMuted(const BatchQueue& queue) const {
 
 TimePoint Sender::connect(BrokerState& node, const client::ConnectionStatus& status, TimePoint now,
                           SenderActions& actions) {
+  // An extra connection is not opened again. The next drain moves its partitions.
+  if (node.lane > 0) {
+    nodes_.at(node.id)->onLost(node, now);
+    return now;
+  }
+
   // Wait for the reconnect backoff. During an attempt, connectAt is the maximum, so each drain does not start another.
   if (const TimePoint due = std::max(status.retryAt, node.connectAt); due > now) return due;
   actions.connects.push_back(node.id);
@@ -299,7 +308,7 @@ TimePoint Sender::connect(BrokerState& node, const client::ConnectionStatus& sta
 }
 
 void Sender::onConnectEnded(client::NodeId id, const Error& error, SenderActions& actions) {
-  BrokerState& node = *nodes_.at(id);
+  BrokerState& node = nodes_.at(id)->first();
   const TimePoint now = clock_.now();
   const client::ConnectionStatus status = network_.status(id, client::Channel::General);
 
@@ -318,11 +327,28 @@ void Sender::onConnectEnded(client::NodeId id, const Error& error, SenderActions
   }
 }
 
+TimePoint Sender::reviewLanes(TimePoint now, SenderActions& actions) {
+  TimePoint next = TimePoint::max();
+  for (BrokerLanes* lanes : widenedNodes_) next = std::min(next, lanes->review(now, actions.laneChanges));
+  std::erase_if(widenedNodes_, [](const BrokerLanes* lanes) { return !lanes->hasExtra(); });
+  return next;
+}
+
+void Sender::reportToLanes(const DrainedRequest& request, const Result<ProduceResponse>& result) {
+  BrokerLanes& lanes = *nodes_.at(request.node->id);
+  const bool hadExtra = lanes.hasExtra();
+  if (result)
+    lanes.onResponse(request, result->throttleTimeMs, clock_.now());
+  else
+    lanes.onLost(*request.node, clock_.now());
+  if (lanes.hasExtra() && !hadExtra) widenedNodes_.push_back(&lanes);
+}
+
 /// With acks=0, close() waits for these brokers, because they may not have read all records yet.
 std::set<client::NodeId> Sender::recentBrokers() const {
   std::set<client::NodeId> brokers;
-  for (const auto& [id, node] : nodes_) {
-    const bool isRecent = clock_.now() - node->lastDrained < settings_.requestTimeout;
+  for (const auto& [id, lanes] : nodes_) {
+    const bool isRecent = clock_.now() - lanes->first().lastDrained < settings_.requestTimeout;
     if (isRecent && network_.status(id, client::Channel::General).ready) brokers.insert(id);
   }
   return brokers;
@@ -331,7 +357,7 @@ std::set<client::NodeId> Sender::recentBrokers() const {
 TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& actions) {
   KLAMM_CHECK(!node.ready.empty() && node.inFlight <= settings_.maxInFlight);
   TimePoint next = TimePoint::max();
-  const client::ConnectionStatus status = network_.status(node.id, client::Channel::General);
+  const client::ConnectionStatus status = network_.status(node.id, node.channel());
   // Drain only to a broker that is connected and does not throttle us (KIP-219). A request that waited in the
   // connection could not follow a new leader.
   if (!status.ready) next = connect(node, status, now, actions);
@@ -341,7 +367,7 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
 
   bool sent = false;
   // A request that followed one with extra time would time out first, and close their connection.
-  while (node.inFlight < limit && !node.hasLongRequest) {
+  while (node.inFlight < limit && !node.hasLongRequest && !node.fillsLink()) {
     makeRoom(inFlight_, 1);
     makeRoom(actions.requests, 1);
     auto request = nextRequest(node, now, next);
@@ -350,10 +376,11 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
     node.lastDrained = now;
     node.burstEnds = now + kBurstGap;
     ++node.inFlight;
+    node.bytesInFlight += request->drainedBytes;
     node.waiters += request->waiters;
     node.hasLongRequest = request->extraTime > Duration::zero();
     // Small requests have a second, lower limit; see mayStartRequest().
-    if (request->bytes() < RequestWindow::kSmall) {
+    if (request->drainedBytes < RequestWindow::kSmall) {
       ++node.smallInFlight;
       request->smallInFlight = node.smallInFlight;
     }
@@ -363,7 +390,7 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
 
   // While the broker is full, send() relies on its next response to drive. With nothing in flight there is no such
   // response, even if the limit is 0.
-  node.backpressure.setFull(node.inFlight > 0 && node.inFlight >= limit);
+  node.backpressure.setFull(node.inFlight > 0 && (node.inFlight >= limit || node.fillsLink()));
   markSlow(node, sent, now);
   return next;
 }
@@ -400,6 +427,9 @@ std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint
   // The ready queues may all be drained by now, or be muted, in backoff or waiting for their sequences.
   if (request->batches.empty()) return nullptr;
   request->sentAt = now;
+  request->drainedBytes = request->bytes();
+  request->leavesBacklog =
+      std::ranges::any_of(node.ready, [now](const BatchQueue* queue) { return queue->readyTime() <= now; });
   request->extraTime = extraTimeFor(*request);
   splitter_.mutePartitions(*request);
 
@@ -634,6 +664,7 @@ void Sender::onResponse(DrainedRequest& request, const Result<ProduceResponse>& 
   // Submitting ran out of memory, so retryUnsent() ends this request. It must not end twice.
   if (request.unsent) return;
   measure(request, result);
+  reportToLanes(request, result);
   splitter_.learnLimit(request, result ? ErrorCode::None : result.error().code());
 
   if (result) {
@@ -698,6 +729,7 @@ void Sender::endRequest(const DrainedRequest& request) {
   KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
   KLAMM_CHECK(request.waiters <= request.node->waiters);
   --request.node->inFlight;
+  request.node->bytesInFlight -= request.drainedBytes;
   if (request.extraTime > Duration::zero()) request.node->hasLongRequest = false;
   request.node->waiters -= request.waiters;
   // Waiters are threads that block on a record's future. If many of them shared this request and it took longer than
@@ -883,8 +915,8 @@ Error Sender::expiredError(const Batch& batch) const {
   // transaction coordinator, in this order. An entry of `nodes_` is null if its allocation has failed.
   Error cause = batch.lastFailure ? batch.lastFailure : idFailure_;
   if (const auto node = nodes_.find(stateOf(batch.queue).leader);
-      node != nodes_.end() && node->second && node->second->connectFailure)
-    cause = node->second->connectFailure;
+      node != nodes_.end() && node->second && node->second->first().connectFailure)
+    cause = node->second->first().connectFailure;
   if (!cause && transactions_ != nullptr) cause = transactions_->lastFailure();
   if (stateOf(batch.queue).leader < 0) context.append("; the partition has no leader");
   return client::timeoutAfter(cause, std::move(context));

@@ -18,6 +18,7 @@
 #include "producer/accumulator/record_accumulator.h"
 #include "producer/sender/batch_completer.h"
 #include "producer/sender/batch_splitter.h"
+#include "producer/sender/broker_lanes.h"
 #include "producer/sender/idempotent_state.h"
 #include "producer/sender/send_metrics.h"
 #include "producer/sender/sender_state.h"
@@ -29,7 +30,7 @@ namespace klamm::producer {
 
 /// The sending half of the producer. It takes events and returns actions, which SenderDriver performs.
 ///
-/// A request has at most one batch per partition. Each broker gets up to max.in.flight.requests.per.connection
+/// A request has at most one batch per partition. Each connection gets up to max.in.flight.requests.per.connection
 /// requests; RequestWindow further limits small ones. A request also carries the batches that linger for its broker,
 /// except during a burst of full batches. Batches stay queued until their leader is connected, since it may change.
 ///
@@ -59,6 +60,7 @@ class Sender {
   /// Completes or requeues the request's batches.
   void onResponse(DrainedRequest& request, const Result<protocol::ProduceResponse>& result, SenderActions& actions);
   void onConnectEnded(client::NodeId id, const Error& error, SenderActions& actions);
+  void onLaneAttemptEnded(client::NodeId id, bool isOpen) { nodes_.at(id)->onAttemptEnded(isOpen, clock_.now()); }
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, SenderActions& actions);
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(DrainedRequest& request, std::vector<std::pair<std::size_t, Error>> failures);
@@ -124,6 +126,9 @@ class Sender {
   /// Asks for a connection, unless an attempt is under way or must wait. Returns when to ask again.
   [[nodiscard]] TimePoint connect(BrokerState& node, const client::ConnectionStatus& status, TimePoint now,
                                   SenderActions& actions);
+  /// Returns when to call it again.
+  [[nodiscard]] TimePoint reviewLanes(TimePoint now, SenderActions& actions);
+  void reportToLanes(const DrainedRequest& request, const Result<protocol::ProduceResponse>& result);
   void markSlow(BrokerState& node, bool sent, TimePoint now);
   [[nodiscard]] bool wantsProducerId(TimePoint now, TimePoint& next);
   void followCluster(const std::string& clusterId);
@@ -163,8 +168,9 @@ class Sender {
   TransactionDriver* const transactions_;  ///< null without transactional.id
 
   std::vector<BatchQueue*> active_;  ///< non-empty queues; those that have waited longest come first
-  std::unordered_map<client::NodeId, std::unique_ptr<BrokerState>> nodes_;
-  std::vector<BrokerState*> activeNodes_;  ///< those with ready or lingering queues
+  std::unordered_map<client::NodeId, std::unique_ptr<BrokerLanes>> nodes_;
+  std::vector<BrokerLanes*> widenedNodes_;  ///< those with extra connections
+  std::vector<BrokerState*> activeNodes_;   ///< those with ready or lingering queues
   std::vector<std::shared_ptr<DrainedRequest>> inFlight_;
   IdempotentState idempotence_;
   BatchCompleter completer_;

@@ -99,6 +99,10 @@ void SenderDriver::driveOnce() {
     connect(drained_.connects.back());
     drained_.connects.pop_back();
   }
+  while (!drained_.laneChanges.empty()) {
+    changeLane(drained_.laneChanges.front());
+    drained_.laneChanges.erase(drained_.laneChanges.begin());
+  }
   if (drained_.needsProducerId) requestProducerId();
   drained_.needsProducerId = false;
 
@@ -181,7 +185,7 @@ void SenderDriver::encodeAndSend(const std::shared_ptr<DrainedRequest>& request)
                                     .expectsResponse = settings_.acks != Acks::None};
   DrainedRequest* const built = request.get();
   network_.sendBuilt<protocol::ProduceRequest>(
-      built->node->id, client::Channel::General,
+      built->node->id, built->node->channel(),
       [this, built](std::int16_t) -> Result<protocol::ProduceRequest> {
         built->isWritten = true;
         return buildProduceRequest(built->batches, settings_);
@@ -207,6 +211,15 @@ void SenderDriver::connect(client::NodeId broker) {
                                sender_.onConnectEnded(broker, error, actions);
                              });
                            });
+}
+
+void SenderDriver::changeLane(const client::LaneChange& change) {
+  client::perform(change, network_, settings_.requestTimeout, [this, broker = change.node](const Error& error) {
+    handle([&](SenderActions&) {
+      const MutexLock lock(mutex_);
+      sender_.onLaneAttemptEnded(broker, !error);
+    });
+  });
 }
 
 void SenderDriver::requestProducerId() {

@@ -70,6 +70,7 @@ class SenderDriver {
   void encodeAndSend(const std::shared_ptr<DrainedRequest>& request);
   void onResponse(DrainedRequest& request, const Result<protocol::ProduceResponse>& result);
   void connect(client::NodeId broker);
+  void changeLane(const client::LaneChange& change);
   void requestProducerId();
   void sendLastRequest(client::NodeId broker, TimePoint deadline);
   void applyLeaderHints(const protocol::ProduceResponse& response);

@@ -14,20 +14,25 @@
 
 #include "base/clock.h"
 #include "client/logging/stall_log.h"
-#include "client/network/network_client.h"
+#include "client/network/lanes.h"
 #include "producer/accumulator/topic.h"
 #include "producer/sender/request_limit.h"
 #include "producer/sender/request_window.h"
 
 namespace klamm::producer {
 
-/// The requests in flight to one broker, and the queues that wait for it.
+/// The requests in flight on one connection to a broker, and the queues that wait for it.
 struct BrokerState {
-  BrokerState(client::NodeId withId, std::size_t maxInFlight, TimePoint now)
-      : id(withId), window(maxInFlight), lastDrained(now) {}
+  BrokerState(client::NodeId withId, std::size_t number, std::size_t maxInFlight, TimePoint now)
+      : id(withId), lane(number), window(maxInFlight), lastDrained(now) {}
 
   const client::NodeId id;
+  const std::size_t lane;  ///< see client::Lanes
   std::size_t inFlight = 0;
+  std::size_t bytesInFlight = 0;
+  std::size_t enoughBytes = SIZE_MAX;  ///< to keep a long link busy
+  TimePoint respondedAt = TimePoint::min();
+  Duration shortestLatency = Duration::max();
   std::size_t smallInFlight = 0;  ///< small requests in flight; limited by `window`
   RequestWindow window;
   RequestLimit limit = {};
@@ -50,6 +55,9 @@ struct BrokerState {
   /// With a request each, more threads than this would take all slots, and the rest would wait a whole round trip.
   static constexpr std::size_t kManyWaiters = 4;
 
+  [[nodiscard]] client::Channel channel() const noexcept { return client::channelOf(lane, client::Channel::General); }
+  /// Returns true if a further request would only wait in the socket. With one, the link is idle for a round trip.
+  [[nodiscard]] bool fillsLink() const noexcept { return inFlight > 1 && bytesInFlight >= enoughBytes; }
   /// Returns true if a batch with waiters may stop lingering. Only many threads have to share requests. A slow
   /// broker also serves one request for all of them sooner than two for half of them each.
   [[nodiscard]] bool servesWaiters() const noexcept { return waiters < kManyWaiters && !isSlowAndShared; }
@@ -62,8 +70,10 @@ struct DrainedRequest {
   std::int16_t minVersion = 0;
   std::int16_t maxVersion = 0;
   TimePoint sentAt = {};
-  Duration extraTime = {};  ///< on top of request.timeout.ms
-  std::size_t waiters = 0;  ///< the sum of Batch::waiters
+  Duration extraTime = {};       ///< on top of request.timeout.ms
+  std::size_t waiters = 0;       ///< the sum of Batch::waiters
+  std::size_t drainedBytes = 0;  ///< bytes() before the batches were encoded
+  bool leavesBacklog = false;    ///< a ready batch had to stay behind
   /// Small requests in flight when this was sent, including itself. 0 if it is not small.
   std::size_t smallInFlight = 0;
   bool unsent = false;                  ///< there was no memory to send it; tick() retries its batches
@@ -89,6 +99,7 @@ struct SenderActions {
   std::string metadataUpdate = {};                             ///< if not empty, refresh the metadata for this reason
   std::vector<std::shared_ptr<DrainedRequest>> requests = {};  ///< encode and send these in order; from drain() only
   std::vector<client::NodeId> connects = {};                   ///< wait for these connections; from drain() only
+  std::vector<client::LaneChange> laneChanges = {};            ///< open or close these; from drain() only
   bool needsProducerId = false;                                ///< send InitProducerId; from drain() only
   Completions completions = {};                                ///< run these callbacks in order; never from drain()
   bool needsResume = false;                                    ///< call resume() after them
