@@ -57,7 +57,7 @@ void BrokerLanes::onResponse(const DrainedRequest& request, std::int32_t throttl
                      .backlogs = request.leavesBacklog ? backlogs() : 0});
 
   // On a long link, five full requests take seconds, and a partition that moves would have to wait for them all.
-  if (!request.leavesBacklog || !client::Lanes::isLong(status.roundTrip) || now <= began || state.inFlight == 1) return;
+  if (!request.leavesBacklog || !client::Lanes::isLong(status.roundTrip) || now <= began) return;
   const double requests = kPipelineDepth * state.shortestLatency / std::chrono::duration<double>(now - began);
   if (requests < static_cast<double>(settings_.maxInFlight))
     state.enoughBytes = static_cast<std::size_t>(requests * static_cast<double>(bytes));
