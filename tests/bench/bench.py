@@ -22,7 +22,7 @@ from results import Results
 from runner import Runner
 
 QUICK_OUT = ROOT / "build" / "bench-quick"
-SAMPLE_LIMIT = 120  # seconds, including the start of a broker, for a window of one second
+SAMPLE_LIMIT = 240  # seconds, including the start of a broker, for a window of one second
 MAX_FAILURES = 2  # of one cell
 SLOW_STARTERS, SLOW_EVERY = (cases.JAVA, cases.KAFKA), 2  # a JVM takes part in every second round
 
@@ -89,8 +89,9 @@ class Rounds:
             self.attempt(f"{case.name}: stopping the broker", lambda: self.runner.recover(case))
 
     def is_due(self, case, subject, number):
-        rests = subject in SLOW_STARTERS and number % SLOW_EVERY and (case, subject) in self.sampled
-        return not rests and self.failures[case, subject] < MAX_FAILURES
+        rests = subject in SLOW_STARTERS and number % SLOW_EVERY
+        rests = rests or case.is_transfer and subject in cases.TRANSFER_PEERS  # one sample lasts a minute
+        return not (rests and (case, subject) in self.sampled) and self.failures[case, subject] < MAX_FAILURES
 
     def run(self, cells):
         """Takes {case: subjects}. A case's subjects run one after another, so that noise affects them equally."""
@@ -168,7 +169,7 @@ def main():
     finally:
         if results.cells:
             report.write(results, options.out)
-            for table in (report.everyday_goal_table, report.goal_table, report.link_goal_table):
+            for table in (report.everyday_goal_table, report.goal_table, report.link_goal_table, report.transfer_table):
                 print(table(results))
 
 

@@ -31,6 +31,7 @@ class Case:
     threads: int = 1
     round_trip: int = 0  # milliseconds
     megabytes: int = 0  # that a sample moves on a long link
+    is_transfer: bool = False  # the sample is timed as a whole, and ends only with its last record
     pinned: bool = False
     acks: str = "1"  # for pinned cases; "all" includes idempotence
     codec: str = "none"
@@ -62,7 +63,7 @@ def bare_tcp(millis, from_start=False):
     return dataclasses.replace(case, round_trip=millis, megabytes=LINK_MEGABYTES[millis])
 
 
-def tcp_limit(case):
+def tcp_reference(case):
     """Returns the case of one bare TCP connection that has the same link and clock."""
     return bare_tcp(case.round_trip, from_start=case.reads_backlog)
 
@@ -76,8 +77,15 @@ def over_link(load, millis, partitions, broker=FAR_BROKER):
     has_all_peers = broker == FAR_BROKER and not settings
     subjects = (*NATIVE_CLIENTS, FRANZ) if has_all_peers else (OURS, LIBRDKAFKA_DEFAULTS)
     case = Case(f"{prefix}/{load}/{millis}ms/p{partitions}", title, mode, subjects, broker, 1000, partitions, keys=True)
-    megabytes = (SMALL_BUFFER_MEGABYTES[mode] if broker == FAR_KAFKA else LINK_MEGABYTES)[millis]
+    megabytes = SMALL_BUFFER_MEGABYTES[mode] if broker == FAR_KAFKA else LINK_MEGABYTES[millis]
     return dataclasses.replace(case, round_trip=millis, megabytes=megabytes, settings=settings)
+
+
+def transfer(mode: str, millis: int) -> Case:
+    megabytes = TRANSFER_MEGABYTES[mode][millis]
+    title = f"{mode} {megabytes} MB, {millis} ms round trip, 12 partitions, on {LINK_BROKERS[FAR_KAFKA][1]}"
+    case = Case(f"link/transfer/{mode}/{millis}ms", title, mode, (OURS, *TRANSFER_PEERS), FAR_KAFKA, 1000, 12, True)
+    return dataclasses.replace(case, round_trip=millis, megabytes=megabytes, is_transfer=True)
 
 
 def on_cluster(mode, title, size):
@@ -118,7 +126,9 @@ def with_partitions(rate, partitions):
 
 # By round trip: enough that the first quarter covers TCP's slow start, and that the rest has many requests.
 LINK_MEGABYTES = {2: 600, 20: 180, 100: 100}
-SMALL_BUFFER_MEGABYTES = {"produce": {20: 10, 100: 5}, "consume": {20: 25, 100: 15}}
+SMALL_BUFFER_MEGABYTES = {"produce": 10, "consume": 25}  # at 20 ms
+TRANSFER_MEGABYTES = {"produce": {20: 360, 100: 72}, "consume": {20: 540, 100: 180}}  # a minute on one connection
+TRANSFER_PEERS = (LIBRDKAFKA_DEFAULTS, FRANZ)
 LINK_BROKERS = {  # the prefix of the cases' names, and a title
     FAR_BROKER: ("link", BROKER),
     FAR_TUNED_KAFKA: ("link/tuned-kafka", f"{KAFKA} with socket buffers of -1"),
@@ -127,12 +137,12 @@ LINK_BROKERS = {  # the prefix of the cases' names, and a title
 LONG_LINKS = [(20, 1), (20, 12), (100, 12)]  # the round trip, and the partitions
 LINK_ROWS = [  # the cases with a goal against librdkafka's defaults
     over_link(load, *shape, broker)
-    for broker in LINK_BROKERS
+    for broker in (FAR_BROKER, FAR_TUNED_KAFKA)
     for load in ("produce", "acks1", "consume")
-    if (broker, load) != (FAR_KAFKA, "acks1")
     for shape in LONG_LINKS
-]
-TCP_LIMITS = [bare_tcp(millis, from_start) for millis in LINK_MEGABYTES for from_start in (False, True)]
+] + [over_link(mode, 20, 1, FAR_KAFKA) for mode in SMALL_BUFFER_MEGABYTES]
+TRANSFERS = [transfer(mode, millis) for mode, sizes in TRANSFER_MEGABYTES.items() for millis in sizes]
+TCP_REFERENCES = [bare_tcp(millis, from_start) for millis in LINK_MEGABYTES for from_start in (False, True)]
 
 LARGE = with_keys(1000, 1)
 READ_LARGE = Case("consume/0ms", "consume 1,000 B, loopback", "consume", size=1000, keys=True)
@@ -168,10 +178,10 @@ MANY_PARTITIONS = [with_partitions(rate, partitions) for partitions in (1000, 10
 EVERYDAY = [*RATES, ON_ONE_BROKER, *NO_LINGER, *MANY_PARTITIONS]
 STRINGS = Case("everyday/strings", "read zstd JSON into strings", "strings", size=1000, partitions=24, codec="zstd")
 
-FULL_SPEED = [*TCP_LIMITS, *LINK_ROWS, *ROWS, READ_LARGE, *CLUSTER, TLS, *PINNED]
+FULL_SPEED = [*TCP_REFERENCES, *LINK_ROWS, *TRANSFERS, *ROWS, READ_LARGE, *CLUSTER, TLS, *PINNED]
 ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *LATENCY, IDLE, *ON_KAFKA, *PARTITIONS]))
 QUICK = [RATES[1], STRINGS, bare_tcp(20), PRODUCE[2], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3]]
-QUICK += [PINNED[2], LATENCY[1], START, IDLE]
+QUICK += [PINNED[2], LATENCY[1], START, IDLE, TRANSFERS[0]]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
 REASONS = {

@@ -3,11 +3,13 @@
 import collections
 
 import cases
+from results import Results
 
 EQUAL = 1.15  # two figures count as equal up to this ratio
 LEAD, MAX_MEMORY_MB, MAX_IDLE_COST = 2, 64, 2
 COMPARED = ("rate", "requests", "cpu_ns", "cpu_us", "memory_mb", "p50_us", "p99_us", "start_ms")
 CPU_SHARE, CPU_SHARE_NO_LINGER, MAX_PARTITIONS_COST = 1 / 2, 2 / 3, 1.5
+TRANSFER_LEAD = 4
 BROKER_LIMITS = {"start_ms": 10, "memory_mb": 10}
 MET, MISSED, SLOWER = "met", "**missed**", "**slower**"
 
@@ -79,6 +81,10 @@ def everyday(results):
     for case in [*cases.RATES, *cases.NO_LINGER]:
         yield Comparison(case, "p50_us", best_peer(results, case, "p50_us"), case, 1)
     yield Comparison(cases.STRINGS, "rate", cases.LIBRDKAFKA, cases.STRINGS, LEAD)
+
+
+def transfer(results: Results, case: cases.Case) -> Comparison:
+    return Comparison(case, "rate", best_peer(results, case, "rate"), case, TRANSFER_LEAD)
 
 
 def judge(results, comparison):

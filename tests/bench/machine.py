@@ -206,31 +206,58 @@ def description():
     }
 
 
-# The exit code, output, peak memory (MB) and elapsed time of a process.
-Finished = collections.namedtuple("Finished", "code out errors peak seconds")
+def tcp_sockets(pid: int) -> int:
+    """Returns how many TCP sockets a process has open."""
+    count = 0
+    with contextlib.suppress(OSError), os.scandir(f"/proc/{pid}/fd") as descriptors:
+        for descriptor in descriptors:
+            with contextlib.suppress(OSError):  # it is no socket, or has just been closed
+                count += os.getxattr(descriptor.path, "system.sockprotoname").startswith(b"TCP")
+    return count
+
+
+# The exit code, output, peak memory (MB), elapsed time and most TCP connections of a process.
+Finished = collections.namedtuple("Finished", "code out errors peak seconds connections")
+
+
+class Watched:
+    """A running program that `stack` ends. Its output goes to two files whose names start with `prefix`."""
+
+    def __init__(self, stack: contextlib.ExitStack, command: list, prefix: pathlib.Path) -> None:
+        self.name, self.paths = pathlib.Path(str(command[0])).name, [prefix.with_suffix(end) for end in (".1", ".2")]
+        out, errors = (stack.enter_context(open(path, "wb")) for path in self.paths)
+        self.begin, self.seconds, self.peak, self.connections = time.monotonic(), 0.0, 0.0, 0
+        self.process = stack.enter_context(running(*command, stdout=out, stderr=errors, stdin=subprocess.DEVNULL))
+
+    def sample(self, time_limit: float) -> bool:
+        """Returns whether the program still runs."""
+        is_running = self.process.poll() is None
+        self.seconds = time.monotonic() - self.begin
+        if is_running:
+            self.peak = max(self.peak, memory(self.process.pid))  # the figure from wait4() includes this process
+            self.connections = max(self.connections, tcp_sockets(self.process.pid))
+            if self.seconds > time_limit:
+                raise TimeoutError(f"{self.name} still runs after {time_limit} s: {self.finished().errors[-500:]}")
+        return is_running
+
+    def finished(self) -> Finished:
+        texts = [path.read_text(errors="replace") for path in self.paths]
+        return Finished(self.process.returncode, *texts, self.peak, self.seconds, self.connections)
+
+
+def run_together(commands: list[list], folder: pathlib.Path, seconds: float, warm: WarmMemory | None) -> list[Finished]:
+    """Runs programs to completion at the same time. They and their data take their pages from `warm`."""
+    if warm:
+        warm.begin()
+    with contextlib.ExitStack() as stack:
+        programs = [Watched(stack, command, folder / f"output{index}") for index, command in enumerate(commands)]
+        active = programs
+        while active := [program for program in active if program.sample(seconds)]:
+            if warm:
+                warm.feed(int(sum(program.peak for program in programs) * 1e6))
+            time.sleep(0.01 if warm else 0.1)  # sampling every 10 ms would disturb 1% of the latencies
+    return [program.finished() for program in programs]
 
 
 def run_measured(command, folder, seconds=110, warm=None):
-    """Runs a program to completion. The program and its data take their pages from `warm`, a WarmMemory.
-
-    Peak memory is sampled while it runs, because the figure from wait4() includes this process.
-    """
-    out_path, errors_path = pathlib.Path(folder) / "out", pathlib.Path(folder) / "errors"
-    if warm:
-        warm.begin()
-    with open(out_path, "wb") as out, open(errors_path, "wb") as errors:
-        begin = time.monotonic()
-        with running(*command, stdout=out, stderr=errors, stdin=subprocess.DEVNULL) as process:
-            peak = 0.0
-            while process.poll() is None:
-                peak = max(peak, memory(process.pid))
-                if warm:
-                    warm.feed(int(peak * 1e6))
-                if time.monotonic() - begin > seconds:
-                    raise TimeoutError(
-                        f"{pathlib.Path(str(command[0])).name} still runs after {seconds} s: "
-                        f"{errors_path.read_text(errors='replace')[-500:]}"
-                    )
-                time.sleep(0.01 if warm else 0.1)  # sampling every 10 ms would disturb 1% of the latencies
-    texts = [path.read_text(errors="replace") for path in (out_path, errors_path)]
-    return Finished(process.returncode, *texts, peak, time.monotonic() - begin)
+    return run_together([command], pathlib.Path(folder), seconds, warm)[0]

@@ -55,9 +55,9 @@ def bars(axes, results, case, field, scale, title):
     axes.spines["left"].set_visible(False)
 
 
-def tcp_limit(results, case):
+def tcp_reference(results, case):
     """Returns the MB/s of one bare TCP connection on the case's long link, or None."""
-    rate = results.median(cases.tcp_limit(case), cases.BARE_TCP, "rate") if case.round_trip else None
+    rate = results.median(cases.tcp_reference(case), cases.BARE_TCP, "rate") if case.round_trip else None
     return rate and rate * case.size / 1e6
 
 
@@ -67,7 +67,7 @@ def round_trip(figure, results):
     for axes, selected in zip(row, panels):
         names = [f"{case.round_trip} ms" if case.round_trip else "loopback" for case in selected]
         for at, case in enumerate(selected):
-            if limit := tcp_limit(results, case):
+            if limit := tcp_reference(results, case):
                 axes.plot(at, limit, "_", color="0.15", markersize=14, markeredgewidth=2, zorder=1)
                 names[at] += f"\nTCP: {label(limit)}"
         first = selected[0]

@@ -10,6 +10,7 @@ import goals
 import machine
 import plots
 from cases import BARE_TCP, BROKER, KAFKA, LIBRDKAFKA, LIBRDKAFKA_DEFAULTS, OURS
+from results import Results
 
 # For each field: the title of its column, and the words for a peer that wins.
 FIELDS = {
@@ -19,6 +20,7 @@ FIELDS = {
     "pacing_us": ("pacing alone (µs)", None),
     "cpu_ns": ("client CPU per record (ns)", "needs less CPU per record"),
     "memory_mb": ("memory (MB)", None),
+    "connections": ("most connections", None),
     "broker_us_per_mb": ("broker CPU per MB (µs)", None),
     "p50_us": ("p50 (µs)", "has a lower median latency"),
     "p99_us": ("p99 (µs)", "has a lower p99 latency"),
@@ -84,6 +86,8 @@ def with_unit(results, case, subject, field):
         return ""
     if field == "requests":
         return number(figure)
+    if field == "connections":
+        return f"{figure:g}"
     if field != "rate":
         return f"{number(figure)} {UNITS[field.removesuffix('_per_mb').rsplit('_', 1)[1]]}"
     if case.size >= 1000:
@@ -179,8 +183,10 @@ librdkafka runs twice. With its *defaults*, a retry can repeat or reorder record
 
 {shown}
 
-The rates [on a long link](figures.md#on-a-long-link) depend on the broker's socket buffers.
+The rates [on a long link](figures.md#on-a-long-link) depend on the broker's socket buffers. These are with Apache Kafka's defaults
+and 12 partitions:
 
+{transfer_table(results)}
 {client_table(results, [(case.title, case, "rate") for case in cases.CLUSTER])}
 {broker_table(results)}
 {idle}
@@ -219,8 +225,8 @@ def goal_table(results):
 {table(titles, (goal_row(results, case) for case in selected))}"""
 
 
-def tcp_limit(results, case):
-    return with_unit(results, cases.tcp_limit(case), BARE_TCP, "rate") if case.round_trip else ""
+def tcp_reference(results, case):
+    return with_unit(results, cases.tcp_reference(case), BARE_TCP, "rate") if case.round_trip else ""
 
 
 def link_goal_table(results):
@@ -228,9 +234,23 @@ def link_goal_table(results):
         rates = (with_unit(results, case, client, "rate") for client in (OURS, LIBRDKAFKA_DEFAULTS))
         ratio = times(results.ratio(case, OURS, LIBRDKAFKA_DEFAULTS, "rate"))
         verdict = goals.not_slower(results, case, LIBRDKAFKA_DEFAULTS) or "not measured"
-        return [case.title, tcp_limit(results, case), *rates, ratio, verdict]
+        return [case.title, tcp_reference(results, case), *rates, ratio, verdict]
 
     return table(["case", BARE_TCP, OURS, LIBRDKAFKA_DEFAULTS, "ratio", "verdict"], map(row, cases.LINK_ROWS))
+
+
+def transfer_table(results: Results) -> str:
+    subjects = cases.TRANSFERS[0].subjects
+
+    def row(case: cases.Case) -> list[str]:
+        def of_all(field: str) -> list[str]:
+            return [with_unit(results, case, subject, field) for subject in subjects]
+
+        ratio, verdict = goals.judge(results, goals.transfer(results, case))
+        costs = (" / ".join(of_all(field)) if ratio else "" for field in ("connections", "memory_mb"))
+        return [case.title.partition(", 12")[0], *of_all("rate"), times(ratio), verdict or "not measured", *costs]
+
+    return table(["case", *subjects, "ratio", "verdict", "most connections", "memory"], map(row, cases.TRANSFERS))
 
 
 def comparison_row(results, comparison):
@@ -297,10 +317,16 @@ Ratios are Klamm's figure divided by the peer's. A ratio within 15 % of its goal
 ### On a long link
 
 The goal is the rate of {LIBRDKAFKA_DEFAULTS}, with `acks=all` and with `acks=1`. The records have 1 kB and a key.
-The links [delay IP packets](method.md#long-links), so no client can exceed TCP's window.
+The links [delay IP packets](method.md#long-links), so TCP's window limits each connection. With 12 partitions, Klamm may open several.
 A consumer's rate includes the time to connect and TCP's slow start, and so does that of the TCP connection in its row.
 
 {link_goal_table(results)}
+### To a distant Apache Kafka
+
+The broker has its default socket buffers, and the topic has 12 partitions. Each [transfer](method.md#transfers) is timed as a whole.
+The goal is {goals.TRANSFER_LEAD} times the rate of the faster peer. The last two columns list the clients in the same order.
+
+{transfer_table(results)}
 ### At everyday rates
 
 The clients send and read keyed records, on 24 partitions and three brokers unless the case says otherwise.
@@ -341,7 +367,7 @@ def client_table(results, rows):
     def line(title, case, field):
         ours = marked(results, case, field, OURS, (LIBRDKAFKA, LIBRDKAFKA_DEFAULTS))
         peers = (marked(results, case, field, peer, [OURS]) for peer in (LIBRDKAFKA, LIBRDKAFKA_DEFAULTS))
-        return [title, ours, *peers, *[tcp_limit(results, case)] * has_links]
+        return [title, ours, *peers, *[tcp_reference(results, case)] * has_links]
 
     titles = ["records with keys", f"{OURS} (defaults)", LIBRDKAFKA, LIBRDKAFKA_DEFAULTS, *[BARE_TCP] * has_links]
     return table(titles, (line(*row) for row in rows))

@@ -5,6 +5,7 @@ import dataclasses
 import json
 import time
 
+from klammtest.cluster import Cluster
 from klammtest.run import run
 
 import cases
@@ -22,7 +23,8 @@ FEW_PARTITIONS = 24  # more partitions are too slow to create for each sample, a
 BACKLOG_RECORDS, BACKLOG_KEYS = 1_000_000, 100_000  # more records would take too long to compress
 BACKLOG_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
 LINK_WARM_UP, LINK_WINDOW = (1, 30), (2, 60)  # at most this many seconds or round trips, whichever is longer
-WARMED_UP = (cases.KAFKA, cases.FAR_TUNED_KAFKA)  # the JIT compiler does not matter at the rates of FAR_KAFKA
+TRANSFER_LIMIT = 100  # as a multiple of --seconds; one connection needs 60
+TRANSFER_FIELDS = ("cpu_ns", "memory_mb", "connections")
 LATENCY_FIELDS = ("p50_us", "p99_us")
 
 
@@ -50,6 +52,20 @@ def final_record_count(topic):
     return now
 
 
+def result_of(finished: machine.Finished) -> dict:
+    """Returns the figures that a client's program has printed, and those of its process."""
+    if finished.code != 0:
+        raise VerificationError(f"exit code {finished.code}: {finished.errors[-600:]} {finished.out[-300:]}")
+    process = {"memory_mb": finished.peak, "seconds": finished.seconds, "connections": finished.connections}
+    return process | json.loads(finished.out.splitlines()[-1])
+
+
+def transfer_sample(result: dict, count: int) -> dict:
+    if result["done"] < count:
+        raise VerificationError(f"only {result['done']} of {count} records after {result['seconds']:.0f} s")
+    return {"rate": result["done"] / result["seconds"]} | {field: result[field] for field in TRANSFER_FIELDS}
+
+
 def durations(case, client):
     """Returns the warm-up and the window, as multiples of --seconds. Both end early once they have their records."""
     if case.round_trip:
@@ -66,6 +82,7 @@ class Runner:
         self.max_bytes = int(MAX_BYTES * min(1, seconds))
         self.brokers, self.warm = Brokers(bin_folder), machine.WarmMemory(self.max_bytes * 5 // 4)
         self.shared, self.stack = None, contextlib.ExitStack()
+        self.taken = {}  # by subject: the samples that were taken together with another subject's
 
     def sample(self, case, subject):
         if case == cases.START:
@@ -77,6 +94,8 @@ class Runner:
             return {"rate": self.brokers.link.bare_rate(case.round_trip, size, from_start) / case.size}
         broker, client = self.broker(case.broker), self.clients[subject]
         machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.rate)
+        if case.is_transfer:
+            return self.transfer(case, subject, broker)
         if case.is_everyday:
             with Topic(broker, case.partitions) as topic:
                 return self.everyday(case, client, topic)
@@ -88,7 +107,7 @@ class Runner:
             return (self.latency if case.is_latency else self.produce)(case, client, topic)
 
     def end_case(self):
-        self.shared = None
+        self.shared, self.taken = None, {}
         self.stack.close()
         self.warm.hold()
 
@@ -106,7 +125,7 @@ class Runner:
         is_new = name not in self.brokers.running
         machine.use_huge_pages(False)
         broker = self.brokers.get(name)
-        if is_new and name in WARMED_UP:  # for its JIT compiler, with many small requests and then large ones
+        if is_new and name in cases.KAFKAS:  # for its JIT compiler, with many small requests and then large ones
             ours = clients.Klamm(self.bin)
             loads = [(cases.PARTITIONS[1], ours), (dataclasses.replace(cases.LARGE, pinned=True), ours)]
             for case, client in [(cases.PARTITIONS[1], self.clients.get(cases.LIBRDKAFKA, ours)), *loads]:
@@ -162,18 +181,41 @@ class Runner:
         return [*client.command(case.mode), *words(options, settings)]
 
     def run(self, case, client, topic, options):
-        """Runs a client's program. Returns the figures that it prints, and its peak memory and its time."""
-        command = self.command(case, client, topic, options)
+        return self.run_together(case, [self.command(case, client, topic, options)], 5)[0]
+
+    def run_together(self, case: cases.Case, commands: list[list], limit: float) -> list[dict]:
+        """Returns the result of each program. They get 30 s, and `limit` times --seconds."""
         warm = None if case.is_latency else self.warm
         with self.brokers.link.round_trip(case.round_trip) if case.round_trip else contextlib.nullcontext():
-            finished = machine.run_measured(command, self.brokers.folder, 30 + 5 * self.seconds, warm=warm)
-        if finished.code != 0:
-            raise VerificationError(f"exit code {finished.code}: {finished.errors[-600:]} {finished.out[-300:]}")
-        return {"memory_mb": finished.peak, "seconds": finished.seconds} | json.loads(finished.out.splitlines()[-1])
+            finished = machine.run_together(commands, self.brokers.folder, 30 + limit * self.seconds, warm)
+        return [result_of(program) for program in finished]
+
+    def transfer(self, case: cases.Case, subject: str, broker: Cluster) -> dict:
+        """Measures the peers at the same time, because each needs a minute and almost no CPU."""
+        if subject not in self.taken:
+            peers = [peer for peer in cases.TRANSFER_PEERS if peer in self.clients]
+            subjects = peers if subject in peers else [subject]
+            self.taken |= zip(subjects, self.transfer_together(case, subjects, broker))
+        return self.taken.pop(subject)
+
+    def transfer_together(self, case: cases.Case, subjects: list[str], broker: Cluster) -> list[dict]:
+        options = self.window(case, 0, TRANSFER_LIMIT + 10 / self.seconds)  # 10 s to start, even in a short run
+        with contextlib.ExitStack() as stack:
+            if case.reads_backlog:
+                topics = [self.shared_topic(case, broker)] * len(subjects)
+            else:
+                topics = [stack.enter_context(Topic(broker, case.partitions)) for _ in subjects]
+            commands = [self.command(case, self.clients[name], topic, options) for name, topic in zip(subjects, topics)]
+            results = self.run_together(case, commands, TRANSFER_LIMIT)
+            for result, topic in zip(results, topics):
+                stored = final_record_count(topic)
+                check_stored(result | {"sent": stored} if case.reads_backlog else result, stored)
+        return [transfer_sample(result, options["count"]) for result in results]
 
     def throughput(self, case, client, topic):
         result = self.run(case, client, topic, self.window(case, *durations(case, client)))
-        return result, {field: result[field] for field in ("rate", "cpu_ns", "memory_mb")}
+        fields = ["rate", "cpu_ns", "memory_mb", *["connections"] * bool(case.round_trip)]
+        return result, {field: result[field] for field in fields}
 
     def produce(self, case, client, topic):
         before, cpu = topic.records(), machine.cluster_cpu(topic.broker)

@@ -17,6 +17,7 @@ import clients
 import everyday
 import goals
 import link
+import machine
 import payload
 import program
 import report
@@ -107,6 +108,25 @@ class Figures(WithResults):
             self.results.add(case, cases.LIBRDKAFKA_DEFAULTS, {"rate": 100_000})
         for row in (f"| 190 MB/s | 88.0 MB/s | 100 MB/s | 0.88× | {MET} |", f"| 0.86× | {MISSED} |"):
             self.assertIn(row, report.link_goal_table(self.results))
+
+    def test_a_transfer_must_have_four_times_the_rate_of_the_faster_peer(self) -> None:
+        for case, rate in zip(cases.TRANSFERS, (35_000, 34_000)):
+            for subject, theirs in zip(case.subjects, (rate, 5_000, 10_000)):
+                self.results.add(case, subject, {"rate": theirs, "connections": 2, "memory_mb": 20})
+        table = report.transfer_table(self.results)
+        for row in (f"| 10.0 MB/s | 3.50× | {MET} | 2 / 2 / 2 |", f"| 3.40× | {MISSED} |", "not measured"):
+            self.assertIn(row, table)
+
+    def test_a_transfer_is_timed_as_a_whole_and_must_be_complete(self) -> None:
+        result = {"done": 600, "seconds": 60, "rate": 99} | dict.fromkeys(runner.TRANSFER_FIELDS, 1)
+        self.assertEqual(runner.transfer_sample(result, 600)["rate"], 10)
+        self.assertRaises(runner.VerificationError, runner.transfer_sample, result, 601)
+
+    def test_programs_that_run_together_are_measured_separately(self) -> None:
+        script = "import socket, sys, time; held = [socket.socket() for _ in sys.argv]; print(len(held)); time.sleep(4)"
+        commands = [[sys.executable, "-c", script, *words] for words in ([], ["a", "b"])]
+        finished = machine.run_together(commands, self.folder, 60, None)
+        self.assertEqual([(program.out, program.connections) for program in finished], [("1\n", 1), ("3\n", 3)])
 
     def test_without_root_the_long_links_are_skipped_and_the_page_says_so(self):
         fake = mock.Mock(sample=mock.Mock(return_value={"rate": 1}))
@@ -253,6 +273,14 @@ class Rounds(WithResults):
         self.assertEqual(counts, [0, 2, 4])
         self.assertEqual(self.runner.recover.call_count, bench.MAX_FAILURES)
         self.assertIn("not finished", errors[0])
+
+    def test_the_peers_of_a_transfer_are_measured_once(self) -> None:
+        case, fake = cases.TRANSFERS[0], mock.Mock(sample=mock.Mock(return_value={"rate": 1}))
+        with mock.patch.object(sys, "stderr"):
+            bench.Rounds(fake, self.results, argparse.Namespace(rounds=3, minutes=9, seconds=1)).run(
+                {case: case.subjects}
+            )
+        self.assertEqual([len(self.results.figures(case, subject, "rate")) for subject in case.subjects], [3, 1, 1])
 
     def test_the_time_limit_ends_the_run_between_cases(self):
         self.assertEqual(self.run_rounds(lambda *_: {"rate": 1}, minutes=3.5), ([2, 1, 1], []))
