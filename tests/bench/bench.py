@@ -36,10 +36,10 @@ def add_round_options(parser, rounds, minutes):
 
 def arguments():
     parser = Parser("", __doc__, "--quick", "--busy-ok", "--bin", example="'keys/*' latency --client Klamm")
-    add_round_options(parser, rounds=5, minutes=35)
+    add_round_options(parser, rounds=5, minutes=50)
     parser.add_filter("--client", cases.CLIENTS)
     add = parser.add_argument
-    add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
+    add("cases", nargs="*", metavar="CASE", help="case names, name prefixes, globs or 'contested' (default: all)")
     add("--list", action="store_true", help="print the cases that would run")
     add("--report", action="store_true", help="measure nothing: write the page and plots from results.json")
     add("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
@@ -169,7 +169,7 @@ def main():
     finally:
         if results.cells:
             report.write(results, options.out)
-            for table in (report.everyday_goal_table, report.goal_table, report.link_goal_table, report.transfer_table):
+            for table in report.GOAL_TABLES:
                 print(table(results))
 
 

@@ -10,10 +10,12 @@ import shutil
 import tempfile
 import threading
 import time
+from typing import Self
 
 from klammtest.broker import KlammBroker, KlammCluster, overrides
+from klammtest.cluster import Cluster
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import reserve_ports, run, wait_until
+from klammtest.run import properties_text, reserve_ports, run, wait_until
 from klammtest.web import read_url
 from klammtest.wire import ProtocolError, check
 
@@ -23,6 +25,7 @@ import machine
 
 QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100"
 SYSTEM_BUFFERS = "socket.send.buffer.bytes=-1\nsocket.receive.buffer.bytes=-1"
+PROTOCOLS = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL"
 NO_REBALANCE_DELAY = {"group.initial.rebalance.delay.ms": 0}
 
 
@@ -54,6 +57,35 @@ class TlsBroker(KlammBroker):
                 "ssl.keystore.location": self.home / "server.pem",
             }
         )
+
+
+class TlsCluster(KlammCluster):
+    """Likewise, with several nodes."""
+
+    def __init__(self, nodes: int, **options: object) -> None:
+        super().__init__(nodes, **options)
+        ports = reserve_ports(nodes)
+        self.reserved += ports
+        self.tls_bootstrap, self.authority = ",".join(f"127.0.0.1:{port}" for port in ports), self.home / "ca.pem"
+        for node, address in zip(self.nodes, self.tls_bootstrap.split(",")):
+            listeners = f"PLAINTEXT://{self.address(node)},SSL://{address},CONTROLLER://{self.controller_address(node)}"
+            settings = {"listeners": listeners, "listener.security.protocol.map": PROTOCOLS}
+            settings |= {"ssl.keystore.type": "PEM", "ssl.keystore.location": self.home / "server.pem"}
+            self.configure(node, properties_text(settings))
+
+    def start(self, *nodes: int) -> Self:
+        run(self.program.with_name("klamm-test-certificates"), self.home)
+        return super().start(*nodes)
+
+
+class SteadyKafka(SmallKafkaCluster):
+    """Its heap neither grows nor shrinks, so no sample pays for the first touch of the heap's pages."""
+
+    jvm = {"heap": "1g", "log": "broker"}
+
+    def command(self, node: int) -> list[str]:
+        program, *words = super().command(node)
+        return [program, "-Xms1g", "-XX:+AlwaysPreTouch", "-XX:-UseDynamicNumberOfCompilerThreads", *words]
 
 
 class AtFarEnd:
@@ -132,9 +164,11 @@ def create_broker(name, bin_folder, home, long_link=None):
     kind = {
         cases.BROKER: KlammBroker,
         cases.WITH_TLS: TlsBroker,
+        cases.THREE_WITH_TLS: functools.partial(TlsCluster, 3),
         cases.ONE_BROKER: functools.partial(CountingCluster, 1),
         cases.THREE_BROKERS: functools.partial(CountingCluster, 3),
         cases.KAFKA: functools.partial(SmallKafkaCluster, 1, QUICK_DELETION),
+        cases.STEADY_KAFKA: functools.partial(SteadyKafka, 1, QUICK_DELETION),
         cases.FAR_BROKER: functools.partial(FarBroker, long_link),
         cases.FAR_KAFKA: functools.partial(FarKafka, long_link, 1, QUICK_DELETION),
         cases.FAR_TUNED_KAFKA: functools.partial(FarKafka, long_link, 1, f"{QUICK_DELETION}\n{SYSTEM_BUFFERS}"),
@@ -215,6 +249,10 @@ class Topic:
             raise ProtocolError(f"only {len(offsets)} of the {self.partitions} partitions of {self.name} are served")
         return sum(offsets)
 
+    def stored_bytes(self) -> int:
+        folders = (self.broker.data(node) for node in self.broker.nodes)
+        return sum(path.stat().st_size for folder in folders for path in folder.glob(f"{self.name}-*/*.log"))
+
     def expect(self, sent, details=""):
         if (stored := self.records()) != sent:
             raise VerificationError(f"{sent} records sent, but {stored} in the topic{details}")
@@ -231,7 +269,45 @@ class Topic:
     def delete(self):
         with self.broker.connect() as wire:
             check(wire.delete(self.name, 30_000), f"DeleteTopics {self.name}")
+        self.await_deleted()
+
+    def await_deleted(self) -> None:
         deadline = time.monotonic() + 15
         for node in self.broker.nodes:
             while any(self.broker.data(node).glob(f"{self.name}-*")) and time.monotonic() < deadline:
                 time.sleep(0.02)
+
+
+class ManyTopics(Topic):
+    """The topics NAME-0 to NAME-`last` on a single node. Each has one partition."""
+
+    def __init__(self, broker: Cluster, last: int) -> None:
+        super().__init__(broker, 1)
+        self.members = [f"{self.name}-{number}" for number in range(last + 1)]
+
+    def call(self, api: str, version: int, **values: object) -> dict:
+        with self.broker.connect(seconds=120) as wire:
+            return wire.call(api, version, **values)
+
+    def end_offsets(self) -> list[int]:
+        wanted = [dict(name=name, partitions=[dict(partitionIndex=0, timestamp=-1)]) for name in self.members]
+        topics = self.call("ListOffsets", 1, replicaId=-1, topics=wanted)["topics"]
+        return [
+            partition["offset"] for topic in topics for partition in topic["partitions"] if not partition["errorCode"]
+        ]
+
+    def __enter__(self) -> Self:
+        shape = dict(numPartitions=1, replicationFactor=1, configs=[dict(name="file.delete.delay.ms", value="100")])
+        topics = [shape | {"name": name} for name in self.members]
+        for result in self.call("CreateTopics", 2, topics=topics, timeoutMs=60_000)["topics"]:
+            check(result["errorCode"], f"CreateTopics {result['name']}")
+        wait_until(lambda: len(self.end_offsets()) == len(topics), "all topics are served", 120, self.broker.log_tails)
+        return self
+
+    def records(self) -> int:
+        return sum(self.end_offsets())
+
+    def delete(self) -> None:
+        for result in self.call("DeleteTopics", 1, topicNames=self.members, timeoutMs=60_000)["responses"]:
+            check(result["errorCode"], f"DeleteTopics {result['name']}")
+        self.await_deleted()

@@ -7,12 +7,14 @@ OURS, FRANZ, JAVA = "Klamm", "franz-go", "Java"
 LIBRDKAFKA, LIBRDKAFKA_DEFAULTS = "librdkafka (matched)", "librdkafka (defaults)"  # the first has Klamm's guarantees
 NATIVE_CLIENTS = (OURS, LIBRDKAFKA, LIBRDKAFKA_DEFAULTS)
 CLIENTS = (*NATIVE_CLIENTS, FRANZ, JAVA)
+WITHOUT_JAVA = (*NATIVE_CLIENTS, FRANZ)
 MATCHED_CLIENTS = (OURS, LIBRDKAFKA, FRANZ, JAVA)  # for the cases that give all clients the same settings
 BROKER, KAFKA = "klamm-broker", "Apache Kafka"
-WITH_TLS = "klamm-broker with TLS"
+WITH_TLS, THREE_WITH_TLS = "klamm-broker with TLS", "three klamm-brokers with TLS"
+STEADY_KAFKA = "Apache Kafka with a fixed heap"
 FAR_BROKER, FAR_KAFKA = "klamm-broker on a long link", "Apache Kafka on a long link"
 FAR_TUNED_KAFKA = "Apache Kafka on a long link, with socket buffers of -1"
-KAFKAS = (KAFKA, FAR_KAFKA, FAR_TUNED_KAFKA)
+KAFKAS = (STEADY_KAFKA, FAR_KAFKA, FAR_TUNED_KAFKA)
 BARE_TCP = "one TCP connection"
 ONE_BROKER, THREE_BROKERS = "one klamm-broker with metrics", "three klamm-brokers with metrics"
 LATENCY_RATE = 10_000  # records per second
@@ -36,6 +38,10 @@ class Case:
     acks: str = "1"  # for pinned cases; "all" includes idempotence
     codec: str = "none"
     rate: int = 0  # records per second; 0 is full speed
+    pace: int = 0  # records per second that a case of throughput does not exceed
+    window: int = 1  # as a multiple of --seconds
+    times_threads: bool = False
+    topics: int = 1
     lingers: bool = True  # False sets linger.ms=0 in an everyday case
     settings: tuple = ()  # further (key, value) pairs for every subject
 
@@ -75,7 +81,7 @@ def over_link(load, millis, partitions, broker=FAR_BROKER):
     title = f"{mode} 1,000 B, {millis} ms round trip" + f", {partitions} partitions" * (partitions > 1)
     title += ", acks=1" * bool(settings) + f", on {where}" * (broker != FAR_BROKER)
     has_all_peers = broker == FAR_BROKER and not settings
-    subjects = (*NATIVE_CLIENTS, FRANZ) if has_all_peers else (OURS, LIBRDKAFKA_DEFAULTS)
+    subjects = WITHOUT_JAVA if has_all_peers else (OURS, LIBRDKAFKA_DEFAULTS)
     case = Case(f"{prefix}/{load}/{millis}ms/p{partitions}", title, mode, subjects, broker, 1000, partitions, keys=True)
     megabytes = SMALL_BUFFER_MEGABYTES[mode] if broker == FAR_KAFKA else LINK_MEGABYTES[millis]
     return dataclasses.replace(case, round_trip=millis, megabytes=megabytes, settings=settings)
@@ -90,7 +96,27 @@ def transfer(mode: str, millis: int) -> Case:
 
 def on_cluster(mode, title, size):
     title = f"{title}, 24 partitions on three brokers"
-    return Case(f"cluster/{mode}", title, mode, NATIVE_CLIENTS, THREE_BROKERS, size, partitions=24, keys=True)
+    subjects = NATIVE_CLIENTS if mode.startswith("commit") else WITHOUT_JAVA
+    return Case(f"cluster/{mode}", title, mode, subjects, THREE_BROKERS, size, partitions=24, keys=True)
+
+
+def on_cores(name: str, title: str, mode: str = "produce", **changes: object) -> Case:
+    case = Case(f"cores/{name}", title, mode, WITHOUT_JAVA, THREE_BROKERS, 1000, partitions=24, keys=True)
+    return dataclasses.replace(case, window=2, times_threads=True, **changes)
+
+
+def with_workers(count: int) -> Case:
+    title, settings = f"produce with zstd, {count} workers", (("klamm.compression.threads", count),)
+    return on_cores(f"zstd/{count}workers", title, codec="zstd", subjects=(OURS,), settings=settings)
+
+
+def at_pace(case: Case, name: str, pace: int) -> Case:
+    title = f"{case.title}, at {pace:,} records/s"
+    return dataclasses.replace(case, name=f"memory/{name}", title=title, subjects=WITHOUT_JAVA, pace=pace, window=3)
+
+
+def first_sends(topics: int) -> Case:
+    return Case(f"topics/{topics}", f"first sends to {topics:,} topics", "first-sends", WITHOUT_JAVA, topics=topics)
 
 
 def pinned(mode, name, title, **changes):
@@ -110,8 +136,9 @@ def with_keys(size, partitions, threads=1):
     return Case(name, title, "produce", size=size, partitions=partitions, keys=True, threads=threads)
 
 
-def moved(case, prefix, broker, where):
-    return dataclasses.replace(case, name=f"{prefix}/{case.name}", title=f"{case.title}, {where}", broker=broker)
+def moved(case, prefix, broker, where, window=1):
+    name, title = f"{prefix}/{case.name}", f"{case.title}, {where}"
+    return dataclasses.replace(case, name=name, title=title, broker=broker, window=window)
 
 
 def at_rate(rate, suffix="", words="", **changes):
@@ -160,7 +187,7 @@ PARTITIONS = [with_keys(100, partitions) for partitions in (1, 100, 1000, 10_000
 LOOPBACK = [PARTITIONS[2], PARTITIONS[0], LARGE, with_keys(1000, 16, threads=4)]
 ROWS = [*PRODUCE[1:], *CONSUME[1:], *LOOPBACK]  # the cases with a goal against librdkafka
 TLS = moved(LARGE, "tls", WITH_TLS, "with TLS")
-ON_KAFKA = [moved(case, "kafka", KAFKA, "on Apache Kafka") for case in LOOPBACK]
+ON_KAFKA = [moved(case, "kafka", STEADY_KAFKA, "on Apache Kafka", window=3) for case in LOOPBACK]
 PINNED = [
     pinned("produce", "100B", "100 B"),
     pinned("produce", "1000B", "1,000 B", size=1000),
@@ -178,10 +205,19 @@ MANY_PARTITIONS = [with_partitions(rate, partitions) for partitions in (1000, 10
 EVERYDAY = [*RATES, ON_ONE_BROKER, *NO_LINGER, *MANY_PARTITIONS]
 STRINGS = Case("everyday/strings", "read zstd JSON into strings", "strings", size=1000, partitions=24, codec="zstd")
 
+ZSTD, GZIP = (on_cores(codec, f"produce with {codec}", codec=codec) for codec in ("zstd", "gzip"))
+WORKERS = [with_workers(count) for count in (4, 8)]
+READ_TLS = on_cores("read-tls", "consume with TLS", "consume", broker=THREE_WITH_TLS)
+CORES = [ZSTD, *WORKERS, GZIP, READ_TLS]
+MEMORY = [at_pace(STRINGS, "consume", 40_000), at_pace(PARTITIONS[2], "produce", 100_000)]
+TOPICS = [first_sends(topics) for topics in (300, 3000)]
+GROUPS = {"contested": [LARGE, *CLUSTER[:2], ON_KAFKA[3]]}  # more names that choose cases; here, a peer comes close
+
 FULL_SPEED = [*TCP_REFERENCES, *LINK_ROWS, *TRANSFERS, *ROWS, READ_LARGE, *CLUSTER, TLS, *PINNED]
-ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *LATENCY, IDLE, *ON_KAFKA, *PARTITIONS]))
+SCALING = [*CORES, *MEMORY, *TOPICS]
+ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *SCALING, *LATENCY, IDLE, *ON_KAFKA, *PARTITIONS]))
 QUICK = [RATES[1], STRINGS, bare_tcp(20), PRODUCE[2], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3]]
-QUICK += [PINNED[2], LATENCY[1], START, IDLE, TRANSFERS[0]]
+QUICK += [PINNED[2], LATENCY[1], START, IDLE, TRANSFERS[0], ZSTD, WORKERS[0], READ_TLS, *MEMORY, TOPICS[0]]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
 REASONS = {
@@ -193,9 +229,11 @@ REASONS = {
 
 
 def chosen(patterns):
-    """Returns the cases whose name matches a glob, or starts with a pattern and a slash."""
+    """Returns the cases whose name matches a glob, or starts with a pattern and a slash, and those of GROUPS."""
 
     def fits(case, pattern):
+        if pattern in GROUPS:
+            return case in GROUPS[pattern]
         return fnmatch.fnmatch(case.name, pattern) or case.name.startswith(pattern.rstrip("/") + "/")
 
     for pattern in patterns:

@@ -38,6 +38,11 @@ def idempotence(case):
     return "true" if case.acks == "all" else "false"
 
 
+def compression(case: cases.Case) -> dict[str, str]:
+    """Leaves the level to the client."""
+    return {"compression.type": case.codec} if case.mode == "produce" and case.codec != "none" else {}
+
+
 class Client:
     """Has Kafka's names for settings, which Java and Klamm share."""
 
@@ -52,7 +57,7 @@ class Client:
         if case.mode == "commit-all":  # otherwise commitSync() would cover records that are not handled yet
             return {"max.poll.records": 1}
         if case.mode == "consume" or not case.pinned:
-            return {}
+            return compression(case)
         return {
             "compression.type": case.codec,
             "batch.size": BATCH,
@@ -121,7 +126,7 @@ class Librdkafka(Client):
         if case.reads_backlog:
             return consumer | ({"queued.min.messages": 1_000_000} if case.pinned else {})
         if not case.pinned:
-            return producer
+            return producer | compression(case)
         settings = super().settings(case)
         settings["queue.buffering.max.kbytes"] = settings.pop("buffer.memory") // 1024
         return settings | {"queue.buffering.max.messages": 1_000_000}
@@ -141,7 +146,7 @@ class DefaultLibrdkafka(Librdkafka):
         super().__init__(bin_folder, cases.LIBRDKAFKA_DEFAULTS)
 
     def settings(self, case):
-        return {} if case.lingers else {"linger.ms": 0}
+        return compression(case) if case.lingers else {"linger.ms": 0}
 
 
 class Franz(Client):

@@ -1,6 +1,7 @@
 """Judges the figures: the goals, and the cells in which a peer wins."""
 
 import collections
+from collections.abc import Iterator
 
 import cases
 from results import Results
@@ -8,10 +9,12 @@ from results import Results
 EQUAL = 1.15  # two figures count as equal up to this ratio
 LEAD, MAX_MEMORY_MB, MAX_IDLE_COST = 2, 64, 2
 COMPARED = ("rate", "requests", "cpu_ns", "cpu_us", "memory_mb", "p50_us", "p99_us", "start_ms")
+COMPARED += ("busiest_ns", "stored_bytes", "cpu_ms")
 CPU_SHARE, CPU_SHARE_NO_LINGER, MAX_PARTITIONS_COST = 1 / 2, 2 / 3, 1.5
-TRANSFER_LEAD = 4
+TRANSFER_LEAD, BUSIEST_SHARES = 4, (1, 1 / 2)  # the shares are for cases.WORKERS
 BROKER_LIMITS = {"start_ms": 10, "memory_mb": 10}
 MET, MISSED, SLOWER = "met", "**missed**", "**slower**"
+NOT_AT_PACE = "**a client missed the rate**"
 
 # Klamm's `field` in `case`, divided by that of `other` in `other_case`, must be at most `bound`; a rate at least that.
 Comparison = collections.namedtuple("Comparison", "case field other other_case bound")
@@ -26,8 +29,8 @@ def is_better(field, ratio):
     return ratio is not None and (ratio if field == "rate" else 1 / ratio) > EQUAL
 
 
-def best_peer(results, case, field):
-    measured = [peer for peer in case.subjects[1:] if results.median(case, peer, field)]
+def best_peer(results, case, field, among=()):
+    measured = [peer for peer in among or case.subjects[1:] if results.median(case, peer, field)]
     best = max if field == "rate" else min
     return best(measured, key=lambda peer: results.median(case, peer, field), default=None)
 
@@ -87,12 +90,36 @@ def transfer(results: Results, case: cases.Case) -> Comparison:
     return Comparison(case, "rate", best_peer(results, case, "rate"), case, TRANSFER_LEAD)
 
 
+def scaling(results: Results) -> Iterator[Comparison]:
+    """Yields the comparisons for cores, memory and topics. Each takes the better of the two librdkafkas."""
+
+    def librdkafka(case: cases.Case, field: str) -> str | None:
+        return best_peer(results, case, field, among=cases.NATIVE_CLIENTS[1:])
+
+    for case, share in zip(cases.WORKERS, BUSIEST_SHARES):
+        yield Comparison(case, "busiest_ns", librdkafka(cases.ZSTD, "busiest_ns"), cases.ZSTD, share)
+    for field in ("cpu_ns", "stored_bytes"):
+        yield Comparison(cases.GZIP, field, cases.FRANZ, cases.GZIP, 1)
+    for case in cases.MEMORY:
+        yield Comparison(case, "memory_mb", librdkafka(case, "memory_mb"), case, 1)
+    few, many = cases.TOPICS
+    yield Comparison(many, "cpu_ms", cases.OURS, few, many.topics / few.topics)
+
+
+def contested(results: Results) -> Iterator[Comparison]:
+    for case in cases.GROUPS["contested"]:
+        yield Comparison(case, "rate", best_peer(results, case, "rate"), case, 1)
+
+
 def judge(results, comparison):
     """Returns the ratio and the verdict, or None and "" if a figure is missing."""
     case, field, other, other_case, bound = comparison
     ours, theirs = results.median(case, cases.OURS, field), results.median(other_case, other, field)
     if not ours or not theirs:
         return None, ""
+    if case.pace:  # the goal is less memory, so equal is not enough
+        rates = (results.median(case, subject, "rate") for subject in (cases.OURS, other))
+        return ours / theirs, verdict(ours < theirs) if min(rates) * EQUAL >= case.pace else NOT_AT_PACE
     return ours / theirs, verdict(not is_better(field, bound * theirs / ours))
 
 

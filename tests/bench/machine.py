@@ -18,6 +18,7 @@ import sys
 import tempfile
 import time
 
+from klammtest.cluster import Cluster
 from klammtest.run import ROOT, run, running
 
 CONGESTION = "cubic"
@@ -147,6 +148,14 @@ def process_cpu(pid):
 def cluster_cpu(cluster):
     """Reads the nodes' CPU clocks (see clock_getcpuclockid(3)), because /proc has only 10 ms resolution."""
     return sum(time.clock_gettime(~process.pid << 3 | 2) for process in cluster.processes.values())
+
+
+def await_quiet(cluster: Cluster, seconds: float) -> None:
+    """Waits until the nodes use less than a tenth of a processor, but no longer than `seconds`."""
+    deadline, before = time.monotonic() + seconds, -1.0
+    while (now := cluster_cpu(cluster)) - before > 0.02 and time.monotonic() < deadline:
+        before = now
+        time.sleep(0.2)
 
 
 @contextlib.contextmanager

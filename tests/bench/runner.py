@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import json
 import time
+from collections.abc import Callable
 
 from klammtest.cluster import Cluster
 from klammtest.run import run
@@ -14,16 +15,19 @@ import everyday
 import machine
 import payload
 import startup
-from brokers import Brokers, Topic, VerificationError
+import threads
+from brokers import Brokers, ManyTopics, Topic, VerificationError
 from clients import words
 
 MAX_BYTES = 2_400_000_000  # of one sample; a faster client gets a shorter window
 PAYLOAD_BYTES = {False: 400_000, True: 2_000_000}  # more for a codec, so that a batch has few repeated lines
+CORES_PAYLOAD_BYTES = 8_000_000  # even a batch of 1 MB repeats only 6 % of its lines
 FEW_PARTITIONS = 24  # more partitions are too slow to create for each sample, and too many files for huge pages
 BACKLOG_RECORDS, BACKLOG_KEYS = 1_000_000, 100_000  # more records would take too long to compress
 BACKLOG_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
 LINK_WARM_UP, LINK_WINDOW = (1, 30), (2, 60)  # at most this many seconds or round trips, whichever is longer
 TRANSFER_LIMIT = 100  # as a multiple of --seconds; one connection needs 60
+MAX_COMPILING, MAX_ATTEMPTS = 5, 5  # the JIT compiler's percentage of Apache Kafka's CPU time in a sample
 TRANSFER_FIELDS = ("cpu_ns", "memory_mb", "connections")
 LATENCY_FIELDS = ("p50_us", "p99_us")
 
@@ -70,8 +74,17 @@ def durations(case, client):
     """Returns the warm-up and the window, as multiples of --seconds. Both end early once they have their records."""
     if case.round_trip:
         return [max(seconds, trips * case.round_trip / 1000) for seconds, trips in (LINK_WARM_UP, LINK_WINDOW)]
-    warm_up = max(client.warm_up, 1 if case.mode == "produce" and case.partitions > FEW_PARTITIONS else 0)
-    return warm_up, client.read_window if case.reads_backlog else 1
+    starts_slowly = case.times_threads or case.mode == "produce" and case.partitions > FEW_PARTITIONS
+    warm_up = max(client.warm_up, 1 if starts_slowly else 0)
+    return warm_up, max(case.window, client.read_window if case.reads_backlog else 1)
+
+
+def without_compiling(take: Callable[[], dict]) -> dict:
+    """Repeats a sample while the broker's JIT compiler is busy, because it takes a processor from the others."""
+    for _ in range(MAX_ATTEMPTS):
+        if (sample := take())["compiling_percent"] <= MAX_COMPILING:
+            break
+    return sample
 
 
 class Runner:
@@ -93,7 +106,7 @@ class Runner:
             size, from_start = self.count(case) * case.size, case.mode == "tcp-from-start"
             return {"rate": self.brokers.link.bare_rate(case.round_trip, size, from_start) / case.size}
         broker, client = self.broker(case.broker), self.clients[subject]
-        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.rate)
+        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and case.topics == 1 and not case.rate)
         if case.is_transfer:
             return self.transfer(case, subject, broker)
         if case.is_everyday:
@@ -101,10 +114,18 @@ class Runner:
                 return self.everyday(case, client, topic)
         if case.reads_backlog:
             return self.consume(case, client, self.shared_topic(case, broker))
+        if case.topics > 1:
+            return self.first_sends(case, client, self.shared_topic(case, broker))
+        if case.broker == cases.STEADY_KAFKA:
+            return without_compiling(lambda: self.write(self.produce_to_jvm, case, client, broker))
+        return self.write(self.latency if case.is_latency else self.produce, case, client, broker)
+
+    def write(self, measure: Callable[..., dict], case: cases.Case, client: clients.Client, broker: Cluster) -> dict:
+        """Calls measure(case, client, topic), with a new topic unless that takes too long to create."""
         if case.partitions > FEW_PARTITIONS:
-            return self.produce(case, client, self.shared_topic(case, broker))
+            return measure(case, client, self.shared_topic(case, broker))
         with Topic(broker, case.partitions) as topic:
-            return (self.latency if case.is_latency else self.produce)(case, client, topic)
+            return measure(case, client, topic)
 
     def end_case(self):
         self.shared, self.taken = None, {}
@@ -135,7 +156,8 @@ class Runner:
 
     def shared_topic(self, case, broker):
         if self.shared is None:
-            self.shared = self.stack.enter_context(Topic(broker, case.partitions))
+            topic = ManyTopics(broker, case.topics) if case.topics > 1 else Topic(broker, case.partitions)
+            self.shared = self.stack.enter_context(topic)
             if case.mode == "consume":
                 filling = dataclasses.replace(case, mode="produce", pinned=True, round_trip=0)
                 self.run(filling, clients.Klamm(self.bin), self.shared, self.window(case, 0, 100))
@@ -163,7 +185,8 @@ class Runner:
         return {"count": count, "warmup-millis": round(warm_up * millis), "millis": round(length * millis)}
 
     def payload(self, case):
-        lines = max(2, PAYLOAD_BYTES[case.codec != "none"] // case.size)
+        size = CORES_PAYLOAD_BYTES if case.times_threads else PAYLOAD_BYTES[case.codec != "none"]
+        lines = max(2, size // case.size)
         path = self.brokers.folder / f"payload-{case.size}-{lines}"
         if not path.exists():
             payload.write(path, case.size, lines)
@@ -173,15 +196,17 @@ class Runner:
         broker, settings = topic.broker, client.settings(case) | dict(case.settings)
         options = options | client.options(case) | {"bootstrap": broker.bootstrap, "topic": topic.name}
         options |= {"payload": self.payload(case), "size": case.size, "partitions": case.partitions}
-        options |= {"keys": int(case.keys), "threads": case.threads}
-        if case.broker == cases.WITH_TLS:
+        options |= {"keys": int(case.keys), "threads": case.threads, "pace": case.pace}
+        if case.times_threads:
+            options["thread-times"] = 1
+        if case.broker in (cases.WITH_TLS, cases.THREE_WITH_TLS):
             options["bootstrap"], settings = broker.tls_bootstrap, settings | client.tls(broker.authority)
         if case.reads_backlog:
             options["group"] = next(Topic.names)
         return [*client.command(case.mode), *words(options, settings)]
 
     def run(self, case, client, topic, options):
-        return self.run_together(case, [self.command(case, client, topic, options)], 5)[0]
+        return self.run_together(case, [self.command(case, client, topic, options)], 10)[0]
 
     def run_together(self, case: cases.Case, commands: list[list], limit: float) -> list[dict]:
         """Returns the result of each program. They get 30 s, and `limit` times --seconds."""
@@ -215,14 +240,37 @@ class Runner:
     def throughput(self, case, client, topic):
         result = self.run(case, client, topic, self.window(case, *durations(case, client)))
         fields = ["rate", "cpu_ns", "memory_mb", *["connections"] * bool(case.round_trip)]
-        return result, {field: result[field] for field in fields}
+        sample = {field: result[field] for field in fields}
+        return result, sample | (threads.client_figures(result) if result.get("threads") else {})
 
     def produce(self, case, client, topic):
         before, cpu = topic.records(), machine.cluster_cpu(topic.broker)
         result, sample = self.throughput(case, client, topic)
-        cpu, stored = machine.cluster_cpu(topic.broker) - cpu, final_record_count(topic) - before
+        stored = final_record_count(topic) - before
+        cpu = machine.cluster_cpu(topic.broker) - cpu
         check_stored(result, stored)
+        if case.times_threads:
+            sample["stored_bytes"] = topic.stored_bytes() / stored
         return sample | {"broker_us_per_mb": cpu * 1e6 / (stored * case.size / 1e6)}
+
+    def produce_to_jvm(self, case: cases.Case, client: clients.Client, topic: Topic) -> dict:
+        """Starts when the broker has finished its earlier work, and leaves its JIT compiler out of its CPU time."""
+
+        def clocks() -> list[float]:
+            pid, parts = topic.broker.processes[1].pid, (threads.COMPILERS, threads.COLLECTORS)
+            return [machine.cluster_cpu(topic.broker), *(threads.seconds_of(pid, names) for names in parts)]
+
+        machine.await_quiet(topic.broker, 10 * self.seconds)
+        before, sample = clocks(), self.produce(case, client, topic)
+        total, compiling, collecting = (now - then for now, then in zip(clocks(), before))
+        sample["broker_us_per_mb"] *= 1 - compiling / total
+        return sample | {"compiling_percent": 100 * compiling / total, "collecting_percent": 100 * collecting / total}
+
+    def first_sends(self, case: cases.Case, client: clients.Client, topics: ManyTopics) -> dict:
+        before = topics.records()
+        result = self.run(case, client, topics, {"count": case.topics})
+        topics.expect(before + len(topics.members))
+        return {"cpu_ms": result["cpu_ms"]}
 
     def consume(self, case, client, topic):
         result, sample = self.throughput(case, client, topic)

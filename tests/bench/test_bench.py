@@ -22,6 +22,7 @@ import payload
 import program
 import report
 import runner
+import threads
 from cases import FRANZ, JAVA, LIBRDKAFKA, OURS
 from goals import MET, MISSED
 from incident import checker, page
@@ -146,7 +147,8 @@ class Figures(WithResults):
     def test_librdkafka_at_its_defaults_gets_no_setting_that_the_case_does_not_name(self):
         client = clients.DefaultLibrdkafka(self.folder)
         tuned = [case for case in cases.ALL if client.name in case.subjects and client.settings(case)]
-        self.assertEqual(tuned, cases.NO_LINGER)
+        self.assertEqual(tuned, [*cases.NO_LINGER, cases.ZSTD, cases.GZIP])
+        self.assertEqual(client.settings(cases.GZIP), {"compression.type": "gzip"})
 
     def test_the_page_says_when_the_machine_was_busy(self):
         self.assertNotIn("busy", report.page(self.results, []))
@@ -184,6 +186,8 @@ class Figures(WithResults):
         self.assertEqual(cases.chosen(["keys/100B/p100"]), [cases.PARTITIONS[1]])
         self.assertEqual(cases.chosen(["latency", "pinned/*"]), [*cases.PINNED, *cases.LATENCY])
         self.assertEqual(cases.chosen(["link"]), [case for case in cases.ALL if case.round_trip])
+        self.assertEqual(cases.chosen(["cores", "memory", "topics"]), cases.SCALING)
+        self.assertCountEqual(cases.chosen(["contested"]), cases.GROUPS["contested"])
         self.assertRaises(SystemExit, cases.chosen, ["no-such-case"])
         self.assertLessEqual(set(cases.REASONS), {case.name for case in cases.ALL})
 
@@ -247,6 +251,47 @@ class Everyday(WithResults):
         program = "echo a log line; echo warm; read go; echo '{\"records\": 60}'; exit $0"
         self.assertEqual(everyday.run(["sh", "-c", program, 0], cluster), ({"records": 60}, 30))
         self.assertRaisesRegex(RuntimeError, "exit code 3", everyday.run, ["sh", "-c", program, 3], mock.Mock())
+
+
+class Scaling(WithResults):
+    def verdict(self, case: cases.Case, **ours: float) -> str:
+        """Replaces Klamm's figures, and returns the verdict on them."""
+        self.reopen()
+        self.results.add(case, OURS, ours)
+        [goal] = (goal for goal in goals.scaling(self.results) if goal.case == case)
+        return goals.judge(self.results, goal)[1]
+
+    def test_four_workers_must_match_librdkafkas_busiest_thread_and_eight_must_halve_it(self) -> None:
+        self.results.add(cases.ZSTD, LIBRDKAFKA, {"busiest_ns": 3000})
+        self.results.add(cases.ZSTD, cases.LIBRDKAFKA_DEFAULTS, {"busiest_ns": 2000})
+        for case, limit in zip(cases.WORKERS, (2300, 1150)):
+            self.assertEqual([self.verdict(case, busiest_ns=limit + more) for more in (-5, 5)], [MET, MISSED])
+
+    def test_memory_must_be_below_librdkafkas_at_the_same_rate(self) -> None:
+        case = cases.MEMORY[0]
+        self.results.add(case, LIBRDKAFKA, {"memory_mb": 30, "rate": case.pace})
+        self.results.add(case, FRANZ, {"memory_mb": 10, "rate": case.pace})
+        self.assertEqual([self.verdict(case, memory_mb=ours, rate=case.pace) for ours in (29, 31)], [MET, MISSED])
+        self.assertEqual(self.verdict(case, memory_mb=29, rate=case.pace / 2), goals.NOT_AT_PACE)
+
+    def test_ten_times_the_topics_may_cost_ten_times_the_cpu(self) -> None:
+        self.results.add(cases.TOPICS[0], OURS, {"cpu_ms": 10})
+        self.assertEqual([self.verdict(cases.TOPICS[1], cpu_ms=ours) for ours in (114, 116)], [MET, MISSED])
+        self.assertIn("| 116 ms | 300 topics: 10.0 ms | 11.60× |", report.scaling_goal_table(self.results))
+
+    def test_the_ceiling_is_computed_from_the_busiest_thread(self) -> None:
+        used = [["worker", 10_000], ["idle", 5], ["worker", 20_000], ["application", 5000]]
+        figures = threads.client_figures({"threads": used, "records": 10, "cpu_ns": 3500})
+        self.results.add(cases.ZSTD, OURS, figures | {"rate": 1, "cpu_ns": 3500})
+        self.results.add(cases.ZSTD, FRANZ, {"rate": 1, "cpu_ns": 4000})
+        table = report.thread_table(self.results)
+        self.assertIn("| 3,500 ns | 2,000 ns | 500 MB/s | worker 2,000, worker #2 1,000, application 500 |", table)
+        self.assertIn("| 4,000 ns |  |  |  |", table)
+
+    def test_a_sample_is_repeated_while_the_broker_compiles_but_not_for_ever(self) -> None:
+        for shares, expected in (([30, 4, 1], 4), ([50, 40, 30, 20, 10, 1], 10)):
+            take = mock.Mock(side_effect=[{"compiling_percent": share} for share in shares])
+            self.assertEqual(runner.without_compiling(take), {"compiling_percent": expected})
 
 
 class Rounds(WithResults):

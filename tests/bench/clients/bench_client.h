@@ -156,6 +156,18 @@ void printCpuPerRecord(const Arguments& arguments, Work work) {
               1e9 * static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC / static_cast<double>(records));
 }
 
+/// Prints the CPU time of all threads for the first record to each of --count topics: TOPIC-1, TOPIC-2, ...
+template <class Send, class Flush>
+void timeFirstSends(const Arguments& arguments, Send send, Flush flush) {
+  const std::string prefix = arguments.text("topic") + "-";
+  send(prefix + "0");  // connects, which would otherwise count as a cost of the topics
+  flush();
+  const std::clock_t start = std::clock();
+  for (std::int64_t n = 1, count = arguments.number("count"); n <= count; ++n) send(prefix + std::to_string(n));
+  flush();
+  std::printf("{\"cpu_ms\": %.2f}\n", 1e3 * static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC);
+}
+
 using Modes = std::map<std::string, void (*)(const Arguments&)>;
 
 /// The body of main(). Returns the exit code.

@@ -189,6 +189,13 @@ void fill(const Arguments& arguments) {
   }
 }
 
+/// The caller checks that the broker has all records.
+void firstSends(const Arguments& arguments) {
+  TextProducer producer(configOf(arguments));
+  const auto send = [&](const std::string& topic) { producer.send({.topic = topic, .value = "x"}, nullptr); };
+  timeFirstSends(arguments, send, [&] { producer.flush(); });
+}
+
 /// Each of --threads threads sends a record and waits for its future, again and again, for --millis.
 void sendAndWait(const Arguments& arguments) {
   TextProducer producer(configOf(arguments));
@@ -238,6 +245,7 @@ const Modes kModes = {{"produce", produce},
                       {"end-to-end", endToEnd},
                       {"send-and-wait", sendAndWait},
                       {"fill", fill},
+                      {"first-sends", firstSends},
                       {"share", share},
                       {"commit-all", commitAll},
                       {"commit-record", commitRecord},

@@ -111,6 +111,17 @@ void produce(const Arguments& arguments) {
   });
 }
 
+void firstSends(const Arguments& arguments) {
+  ClientHandle handle(arguments, rdkafka::kProducer, onDelivered);
+  std::vector<rdkafka::Topic*> topics;
+  const auto sendTo = [&](const std::string& name) {
+    topics.push_back(handle.library().newTopic(handle.get(), name.c_str(), nullptr));
+    send(handle, topics.back(), rdkafka::kAnyPartition, "x", nullptr);
+  };
+  timeFirstSends(arguments, sendTo, [&] { finish(handle, std::ssize(topics)); });
+  for (rdkafka::Topic* topic : topics) handle.library().destroyTopic(topic);
+}
+
 void assignAll(ClientHandle& handle, const Arguments& arguments) {
   auto& library = handle.library();
   const auto partitions = static_cast<std::int32_t>(arguments.numberOr("partitions", 1));
@@ -309,9 +320,9 @@ void readRange(const Arguments& arguments) {
 void version(const Arguments& arguments) { std::puts(rdkafka::Library(arguments.text("library")).version()); }
 
 const Modes kModes = {
-    {"produce", produce},     {"consume", consume}, {"strings", strings},      {"latency", latency},
-    {"end-to-end", endToEnd}, {"version", version}, {"commit-all", commitAll}, {"commit-record", commitRecord},
-    {"table", loadTable},     {"range", readRange}};
+    {"produce", produce},     {"consume", consume}, {"strings", strings},       {"latency", latency},
+    {"end-to-end", endToEnd}, {"version", version}, {"commit-all", commitAll},  {"commit-record", commitRecord},
+    {"table", loadTable},     {"range", readRange}, {"first-sends", firstSends}};
 
 }  // namespace
 }  // namespace klamm::bench

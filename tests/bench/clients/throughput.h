@@ -1,12 +1,17 @@
 #pragma once
-// The measuring loop of the modes that run at full speed, shared by the C++ clients. See docs/bench/method.md.
+// The measuring loop of the modes that run at full speed or at --pace records a second, shared by the C++ clients. See
+// docs/bench/method.md.
+
+#include <pthread.h>
 
 #include <atomic>
 #include <ctime>
 #include <limits>
+#include <optional>
 #include <thread>
 
 #include "bench_client.h"
+#include "thread_times.h"
 
 namespace klamm::bench {
 
@@ -26,9 +31,10 @@ class ThroughputMeter {
   void sendAll(Send send, Between between) {
     Payload payload(arguments_.text("payload"));
     const bool hasKeys = arguments_.numberOr("keys", 0) != 0;
-    const std::int64_t block = blockRecords();
+    const std::int64_t block = pace_ > 0 ? pace_ / kBlocksPerSecond + 1 : blockRecords();
     for (std::int64_t first = sent_.fetch_add(block); first < limit_ && !isOver_; first = sent_.fetch_add(block)) {
-      for (std::int64_t n = first; n < first + block; ++n)
+      keepPace(first);
+      for (std::int64_t n = first, end = std::min(first + block, limit_); n < end; ++n)
         send(hasKeys ? std::string_view(reinterpret_cast<const char*>(&n), sizeof(n)) : std::string_view(),
              payload.next());
       between();
@@ -38,7 +44,7 @@ class ThroughputMeter {
   /// Counts the records of one poll, whose values must have --size bytes each.
   void read(std::int64_t records, std::int64_t bytes) {
     if (bytes != records * size_) exitWithError("a value does not have the size given by --size");
-    done_.fetch_add(records, std::memory_order_relaxed);
+    keepPace(done_.fetch_add(records, std::memory_order_relaxed) + records);
   }
 
   /// Runs `work` on --threads threads, prints the window's figures, and exits without draining the client's buffer.
@@ -47,6 +53,7 @@ class ThroughputMeter {
     const Snapshot start = await(0, 0);
     for (std::int64_t n = 0; n < arguments_.numberOr("threads", 1); ++n) {
       std::thread([&work] {
+        ::pthread_setname_np(::pthread_self(), "application");
         try {
           work();
         } catch (const std::exception& error) {
@@ -65,17 +72,25 @@ class ThroughputMeter {
   }
 
  private:
-  static constexpr std::int64_t kFirstRecordMillis = 20'000;
+  static constexpr std::int64_t kFirstRecordMillis = 20'000, kBlocksPerSecond = 1000;
   struct Snapshot {
     std::int64_t records;
     Clock::time_point at;
     std::clock_t cpu;
+    ThreadTimes threads;
   };
+
+  /// Sleeps until `records` are due. The schedule starts with the first record. Needs --threads 1.
+  void keepPace(std::int64_t records) {
+    if (pace_ == 0 || records == 0) return;
+    if (!schedule_) schedule_.emplace(static_cast<double>(pace_));
+    schedule_->await(records);
+  }
 
   Snapshot await(std::int64_t records, std::int64_t millis) const {
     const auto deadline = Clock::now() + std::chrono::milliseconds(millis);
     while (done_ < records && Clock::now() < deadline) std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    return {done_, Clock::now(), std::clock()};
+    return {done_, Clock::now(), std::clock(), arguments_.has("thread-times") ? readThreadTimes() : ThreadTimes()};
   }
 
   static double peakMegabytes() {
@@ -90,16 +105,20 @@ class ThroughputMeter {
   void print(const Snapshot& begin, const Snapshot& end, std::chrono::duration<double, std::milli> untilFirst) const {
     const auto records = static_cast<double>(end.records - begin.records);
     std::printf(
-        "{\"rate\": %.0f, \"cpu_ns\": %.1f, \"memory_mb\": %.1f, \"done\": %lld, \"sent\": %lld, \"first_ms\": %.0f}\n",
+        "{\"rate\": %.0f, \"cpu_ns\": %.1f, \"memory_mb\": %.1f, \"done\": %lld, \"sent\": %lld, \"first_ms\": %.0f, "
+        "\"records\": %.0f, \"threads\": %s}\n",
         records / std::chrono::duration<double>(end.at - begin.at).count(),
         static_cast<double>(end.cpu - begin.cpu) / CLOCKS_PER_SEC / records * 1e9, peakMegabytes(),
-        static_cast<long long>(end.records), static_cast<long long>(sent_), untilFirst.count());
+        static_cast<long long>(end.records), static_cast<long long>(sent_), untilFirst.count(), records,
+        threadTimesAsJson(begin.threads, end.threads).c_str());
     std::fflush(stdout);
   }
 
   const Arguments& arguments_;
   const std::int64_t limit_;
   const std::int64_t size_ = arguments_.numberOr("size", 0);
+  const std::int64_t pace_ = arguments_.numberOr("pace", 0);
+  std::optional<Schedule> schedule_;
   std::atomic<bool> isOver_ = false;
   std::atomic<std::int64_t> sent_ = 0;  // an upper bound
   alignas(64) std::atomic<std::int64_t> done_ = 0;

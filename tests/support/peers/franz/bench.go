@@ -63,15 +63,23 @@ func (o benchOptions) payload() [][]byte {
 	return bytes.Split(content, []byte("\n"))
 }
 
-func (o benchOptions) seeds() kgo.Opt {
-	return kgo.SeedBrokers(strings.Split(o.values["bootstrap"], ",")...)
+func (o benchOptions) connection() []kgo.Opt {
+	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(o.values["bootstrap"], ",")...)}
+	if file, found := o.settings["ca"]; found {
+		certificate, err := os.ReadFile(file)
+		fatal(err)
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(certificate)
+		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
+	}
+	return options
 }
 
 func (o benchOptions) producer() []kgo.Opt {
 	codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(),
 		"snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
-	options := []kgo.Opt{o.seeds(), kgo.DefaultProduceTopic(o.values["topic"]),
-		kgo.ProducerBatchCompression(codecs[o.settings["codec"]])}
+	options := append(o.connection(), kgo.DefaultProduceTopic(o.values["topic"]),
+		kgo.ProducerBatchCompression(codecs[o.settings["codec"]]))
 	if size, found := o.setting("batch"); found {
 		options = append(options, kgo.ProducerBatchMaxBytes(int32(size)), kgo.MaxBufferedRecords(1_000_000))
 	}
@@ -80,13 +88,6 @@ func (o benchOptions) producer() []kgo.Opt {
 	}
 	if linger, found := o.setting("linger-ms"); found {
 		options = append(options, kgo.ProducerLinger(time.Duration(linger)*time.Millisecond))
-	}
-	if file, found := o.settings["ca"]; found {
-		certificate, err := os.ReadFile(file)
-		fatal(err)
-		roots := x509.NewCertPool()
-		roots.AppendCertsFromPEM(certificate)
-		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
 	}
 	if o.settings["acks"] == "1" {
 		options = append(options, kgo.RequiredAcks(kgo.LeaderAck()))
@@ -105,8 +106,8 @@ func (o benchOptions) consumer() []kgo.Opt {
 	for partition := 0; partition < o.number("partitions"); partition++ {
 		offsets[int32(partition)] = kgo.NewOffset().At(0)
 	}
-	return []kgo.Opt{o.seeds(),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.values["topic"]: offsets})}
+	return append(o.connection(),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.values["topic"]: offsets}))
 }
 
 func cpuNanos() int64 {
@@ -117,10 +118,27 @@ func cpuNanos() int64 {
 
 // throughput is the measuring loop of tests/bench/clients/throughput.h.
 type throughput struct {
-	over atomic.Bool
-	sent atomic.Int64
-	_    [64]byte
-	done atomic.Int64
+	pace  int64 // records per second; 0 is full speed
+	start time.Time
+	over  atomic.Bool
+	sent  atomic.Int64
+	_     [64]byte
+	done  atomic.Int64
+}
+
+func newThroughput(o benchOptions) *throughput {
+	return &throughput{pace: int64(o.number("pace"))}
+}
+
+// keepPace sleeps until the records are due. The schedule starts with the first record.
+func (t *throughput) keepPace(records int64) {
+	if t.pace == 0 || records == 0 {
+		return
+	}
+	if t.start.IsZero() {
+		t.start = time.Now()
+	}
+	time.Sleep(time.Until(t.start.Add(time.Duration(records) * time.Second / time.Duration(t.pace))))
 }
 
 type reading struct {
@@ -156,8 +174,11 @@ func (t *throughput) run(o benchOptions, work func()) {
 }
 
 func benchProduce(ctx context.Context, o benchOptions) {
-	const block = 1024
-	lines, limit, hasKeys, t := o.payload(), int64(o.number("count")), o.number("keys") != 0, &throughput{}
+	lines, limit, hasKeys, t := o.payload(), int64(o.number("count")), o.number("keys") != 0, newThroughput(o)
+	block := int64(min(1024, 1<<20/(o.number("size")+1)+1))
+	if t.pace > 0 {
+		block = t.pace/1000 + 1
+	}
 	client, err := kgo.NewClient(o.producer()...)
 	fatal(err)
 	onResult := func(_ *kgo.Record, err error) {
@@ -167,7 +188,8 @@ func benchProduce(ctx context.Context, o benchOptions) {
 	t.run(o, func() {
 		random := rand.New(rand.NewSource(1))
 		for end := t.sent.Add(block); end-block < limit && !t.over.Load(); end = t.sent.Add(block) {
-			for n := end - block; n < end; n++ {
+			t.keepPace(end - block)
+			for n := end - block; n < min(end, limit); n++ {
 				record := &kgo.Record{Value: lines[random.Intn(len(lines))]}
 				if hasKeys {
 					record.Key = binary.LittleEndian.AppendUint64(nil, uint64(n))
@@ -178,21 +200,25 @@ func benchProduce(ctx context.Context, o benchOptions) {
 	})
 }
 
-// readAll reads at full speed. valueSize takes each record, and returns the size of its value.
+// readAll reads at full speed, or at --pace. valueSize takes each record, and returns the size of its value.
 func readAll(ctx context.Context, o benchOptions, options []kgo.Opt, valueSize func(*kgo.Record) int) {
-	size, t := o.number("size"), &throughput{}
+	size, t := o.number("size"), newThroughput(o)
+	perPoll := 0 // all that have arrived
+	if t.pace > 0 {
+		perPoll = 500
+	}
 	client, err := kgo.NewClient(options...)
 	fatal(err)
 	t.run(o, func() {
 		for {
-			fetches := client.PollFetches(ctx)
+			fetches := client.PollRecords(ctx, perPoll)
 			fatal(fetches.Err())
 			fetches.EachRecord(func(record *kgo.Record) {
 				if valueSize(record) != size {
 					fatal(fmt.Errorf("a value does not have the size given by --size"))
 				}
 			})
-			t.done.Add(int64(fetches.NumRecords()))
+			t.keepPace(t.done.Add(int64(fetches.NumRecords())))
 		}
 	})
 }
@@ -204,12 +230,29 @@ func benchConsume(ctx context.Context, o benchOptions) {
 var lastKey, lastValue string // global, so that the compiler keeps the copies
 
 func benchStrings(ctx context.Context, o benchOptions) {
-	options := []kgo.Opt{o.seeds(), kgo.ConsumerGroup(o.values["group"]),
-		kgo.ConsumeTopics(o.values["topic"]), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	options := append(o.connection(), kgo.ConsumerGroup(o.values["group"]),
+		kgo.ConsumeTopics(o.values["topic"]), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	readAll(ctx, o, options, func(record *kgo.Record) int {
 		lastKey, lastValue = string(record.Key), string(record.Value)
 		return len(lastValue)
 	})
+}
+
+// benchFirstSends is timeFirstSends() of tests/bench/clients/bench_client.h.
+func benchFirstSends(ctx context.Context, o benchOptions) {
+	client, err := kgo.NewClient(o.producer()...)
+	fatal(err)
+	sendRange := func(first, last int) {
+		for n := first; n <= last; n++ {
+			record := &kgo.Record{Topic: o.values["topic"] + "-" + strconv.Itoa(n), Value: []byte("x")}
+			client.Produce(ctx, record, func(_ *kgo.Record, err error) { fatal(err) })
+		}
+		fatal(client.Flush(ctx))
+	}
+	sendRange(0, 0)
+	start := cpuNanos()
+	sendRange(1, o.number("count"))
+	fmt.Printf("{\"cpu_ms\": %.2f}\n", float64(cpuNanos()-start)/1e6)
 }
 
 // delays holds latencies in nanoseconds, measured from when a record was due and from its send call.
@@ -330,7 +373,7 @@ func benchEndToEnd(ctx context.Context, o benchOptions) {
 
 func bench(ctx context.Context, mode string, words []string) {
 	modes := map[string]func(context.Context, benchOptions){"produce": benchProduce, "consume": benchConsume,
-		"strings": benchStrings, "latency": benchLatency, "end-to-end": benchEndToEnd}
+		"strings": benchStrings, "latency": benchLatency, "end-to-end": benchEndToEnd, "first-sends": benchFirstSends}
 	run, found := modes[mode]
 	if !found {
 		fatal(fmt.Errorf("bench has no mode '%s'", mode))

@@ -18,7 +18,7 @@ const usage = `usage: franz produce BOOTSTRAP TOPIC CODEC          (records on s
        franz consume BOOTSTRAP TOPIC GROUP COUNT     (records on stdout, offsets committed)
        franz member BOOTSTRAP TOPIC KEY=VALUE...     (events on stdout)
        franz login BOOTSTRAP TOPIC COUNT             (a login as JSON on stdin; see tests/system/security/logins.py)
-       franz bench produce|consume|strings|latency|end-to-end --NAME VALUE...    (for ./dev bench)`
+       franz bench produce|consume|strings|latency|end-to-end|first-sends --NAME VALUE...    (for ./dev bench)`
 
 func fatal(err error) {
 	if err != nil {
