@@ -47,6 +47,8 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py --quick)
   klamm_test(bench.incidents LONG "crashes, restarts and network faults, compared with librdkafka and Java"
              TARGETS klamm-python NEEDS kafka confluent plots COMMAND ${plotting_python} ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py)
+  klamm_test(bench.long_link LONG "backlogs on several connections to a distant Apache Kafka, with leader kills and resets; needs root"
+             TARGETS klamm-python NEEDS kafka confluent namespaces COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/long_link.py)
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.python LONG "the Python client, compared with confluent-kafka"

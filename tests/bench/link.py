@@ -72,6 +72,16 @@ class Link:
         finally:
             self.process.stdin.write(struct.pack("d", 0))
 
+    def reset_connections(self) -> int:
+        """Resets all TCP connections over the link from the far end, and returns their number."""
+        return len(run(*self.at_far_end, "ss", "-HKtn", "state", "established", "dst", NEAR).stdout.splitlines())
+
+    def most_connections(self, pid: int) -> int:
+        """Returns the highest number of connections that a process has to one port at the far end."""
+        lines = run("ss", "-Htnp", "state", "established", "dst", FAR).stdout.decode().splitlines()
+        ports = collections.Counter(line.split()[3] for line in lines if f"pid={pid}," in line)
+        return max(ports.values(), default=0)
+
     def bare_rate(self, millis, size, from_start):
         """Returns the bytes per second of one TCP connection. Unless `from_start`, the first quarter is a warm-up."""
         with socket.create_server((NEAR, 0)) as listener, self.round_trip(millis):

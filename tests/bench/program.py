@@ -43,6 +43,13 @@ def terminated(number, _frame):
     sys.exit(128 + number)
 
 
+def stop_on_signals() -> None:
+    """From now on a signal ends the program cleanly, unless it is ignored, as by nohup(1)."""
+    for stop_signal in STOP_SIGNALS:
+        if signal.getsignal(stop_signal) != signal.SIG_IGN:
+            signal.signal(stop_signal, terminated)
+
+
 class Parser(argparse.ArgumentParser):
     """The command line of `./dev bench NAME`. `shared` names the SHARED_OPTIONS that the program takes."""
 
@@ -60,10 +67,8 @@ class Parser(argparse.ArgumentParser):
         self.add_argument(flag, action="append", choices=choices, help="measure only this one; may be repeated")
 
     def start(self):
-        """Returns the options. From now on a signal ends the program cleanly, unless it is ignored, as by nohup(1)."""
-        for stop_signal in STOP_SIGNALS:
-            if signal.getsignal(stop_signal) != signal.SIG_IGN:
-                signal.signal(stop_signal, terminated)
+        """Returns the options, and calls stop_on_signals()."""
+        stop_on_signals()
         return self.parse_args()
 
 

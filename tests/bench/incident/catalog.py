@@ -23,6 +23,7 @@ class Incident:
     protocol: str = None  # instead of the option --protocol
     metadata_age_ms: int = None
     is_idempotent: bool = True
+    producer_options: dict = dataclasses.field(default_factory=dict)  # further keys of programs.py
     topic_settings: dict = dataclasses.field(default_factory=dict)
     may_repeat: bool = False  # no client can avoid reading records twice
 

@@ -39,44 +39,8 @@ def listener_list(ports):
     return ",".join(f"{name}://127.0.0.1:{port}" for name, port in ports.items())
 
 
-class IncidentCluster(KafkaCluster):
-    """Three combined nodes. The clients have four routes to them:
-
-    DIRECT    a plain listener
-    RELAYED   a listener that is advertised through `node_relays`
-    LOGIN     a listener with SASL/PLAIN
-    BALANCER  the listener DIRECT, with a bootstrap address that survives change_addresses()
-    """
-
+class OperatedCluster(KafkaCluster):
     jvm = {"heap": "400m", "log": "broker"}
-
-    def __init__(self):
-        self.unused_ports = free_ports(18)
-        super().__init__(3, SETTINGS, ports=[self.unused_ports.pop() for _ in range(6)])
-        self.listeners = {
-            node: {name: self.unused_ports.pop() for name in ("DIRECT", "RELAYED", "LOGIN")} for node in self.nodes
-        }
-        self.node_relays = [Relay(self.listeners[node]["RELAYED"]) for node in self.nodes]
-        self.balancer = Relay(self.listeners[1]["DIRECT"])
-        self.configure_listeners()
-
-    def configure_listeners(self):
-        for node, relay in zip(self.nodes, self.node_relays):
-            ports = self.listeners[node] | {"PLAINTEXT": self.ports[node], "CONTROLLER": self.controller_ports[node]}
-            advertised = listener_list(ports | {"RELAYED": relay.port})
-            self.configure(node, f"listeners={listener_list(ports)}\nadvertised.listeners={advertised}\n")
-
-    def change_addresses(self):
-        """Gives each node a new port for DIRECT. The nodes must be down."""
-        for ports in self.listeners.values():
-            ports["DIRECT"], self.unused_ports = self.unused_ports[0], [*self.unused_ports[1:], ports["DIRECT"]]
-        self.balancer.target = self.listeners[1]["DIRECT"]
-        self.configure_listeners()
-
-    def bootstrap_of(self, route):
-        relays = {"RELAYED": self.node_relays, "BALANCER": [self.balancer]}.get(route, [])
-        ports = [relay.port for relay in relays] or [ports[route] for ports in self.listeners.values()]
-        return ",".join(f"127.0.0.1:{port}" for port in ports)
 
     # Topics. `replicas` has the nodes of each partition, with the preferred leader first.
 
@@ -132,3 +96,41 @@ class IncidentCluster(KafkaCluster):
 
         self.await_in_sync(180)
         wait_until(has_preferred_leaders, "the preferred leaders lead", 60)
+
+
+class IncidentCluster(OperatedCluster):
+    """Three combined nodes. The clients have four routes to them:
+
+    DIRECT    a plain listener
+    RELAYED   a listener that is advertised through `node_relays`
+    LOGIN     a listener with SASL/PLAIN
+    BALANCER  the listener DIRECT, with a bootstrap address that survives change_addresses()
+    """
+
+    def __init__(self):
+        self.unused_ports = free_ports(18)
+        super().__init__(3, SETTINGS, ports=[self.unused_ports.pop() for _ in range(6)])
+        self.listeners = {
+            node: {name: self.unused_ports.pop() for name in ("DIRECT", "RELAYED", "LOGIN")} for node in self.nodes
+        }
+        self.node_relays = [Relay(self.listeners[node]["RELAYED"]) for node in self.nodes]
+        self.balancer = Relay(self.listeners[1]["DIRECT"])
+        self.configure_listeners()
+
+    def configure_listeners(self):
+        for node, relay in zip(self.nodes, self.node_relays):
+            ports = self.listeners[node] | {"PLAINTEXT": self.ports[node], "CONTROLLER": self.controller_ports[node]}
+            advertised = listener_list(ports | {"RELAYED": relay.port})
+            self.configure(node, f"listeners={listener_list(ports)}\nadvertised.listeners={advertised}\n")
+
+    def change_addresses(self):
+        """Gives each node a new port for DIRECT. The nodes must be down."""
+        for ports in self.listeners.values():
+            ports["DIRECT"], self.unused_ports = self.unused_ports[0], [*self.unused_ports[1:], ports["DIRECT"]]
+        self.balancer.target = self.listeners[1]["DIRECT"]
+        self.configure_listeners()
+
+    def bootstrap_of(self, route):
+        relays = {"RELAYED": self.node_relays, "BALANCER": [self.balancer]}.get(route, [])
+        ports = [relay.port for relay in relays] or [ports[route] for ports in self.listeners.values()]
+        return ",".join(f"127.0.0.1:{port}" for port in ports)

@@ -2,7 +2,8 @@
 
 usage: programs.py klamm|librdkafka producer|member|copier TOPIC [KEY=VALUE...]
 
-The keys are rate, burst and pause.ms, and client settings that start with "producer." or "consumer.".
+The keys are rate, burst and pause.ms, and client settings that start with "producer." or "consumer.". Only here, a
+producer also takes size and keys, and with a transactional.id it sends each burst as a transaction.
 A program runs until SIGTERM, and starts again with new clients after a fatal error or a failed abort.
 It prints events as "KIND NANOSECONDS TEXT". A record's text is "DUE NUMBER PARTITION OFFSET".
 """
@@ -17,7 +18,7 @@ import sys
 import threading
 import time
 
-POLL_SECONDS, KEYS, COPY_PARTITIONS = 0.1, 60, 6
+POLL_SECONDS, SIZE, KEYS, COPY_PARTITIONS = 0.1, 100, 60, 6
 Record = collections.namedtuple("Record", "partition offset key value")
 stopping = threading.Event()
 
@@ -141,6 +142,7 @@ class Programs:
     def __init__(self, library, topic, options):
         self.library, self.topic, self.options = library, topic, options
         self.start, self.count = time.monotonic_ns(), 0
+        self.size, self.keys = int(options.get("size", SIZE)), int(options.get("keys", KEYS))
 
     def settings(self, prefix):
         return {key.removeprefix(prefix): value for key, value in self.options.items() if key.startswith(prefix)}
@@ -152,19 +154,26 @@ class Programs:
 
     def producer(self):
         producer, rate = self.library.Producer(self.settings("producer.")), int(self.options["rate"])
+        is_transactional = "producer.transactional.id" in self.options
+        if is_transactional:
+            self.repeat(producer.init_transactions)
         while not stopping.is_set():
             due = self.start + self.count * 10**9 // rate
             while (early := due - time.monotonic_ns()) > 0:
                 producer.poll(early / 1e9)
+            if is_transactional:
+                producer.begin_transaction()
             for _ in range(int(self.options["burst"])):
                 self.send_next(producer, due)
+            if is_transactional:
+                self.repeat(producer.commit_transaction)
             producer.poll(0)
             report("sent", self.count)
         producer.flush()
         producer.close()
 
     def send_next(self, producer, due):
-        key, value = f"key-{self.count % KEYS}", f"{due} {self.count}".ljust(100).encode()
+        key, value = f"key-{self.count % self.keys}", f"{due} {self.count}".ljust(self.size).encode()
         self.count += 1
         try:
             self.library.send(producer, self.topic, key, value)

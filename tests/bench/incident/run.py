@@ -77,7 +77,8 @@ class Team:
         client, incident = self.client, self.incident
         if name == "producer":
             idempotence = {} if incident.is_idempotent else {"enable.idempotence": "false"}
-            return client.for_producers | idempotence, {}, {"rate": incident.rate, "burst": incident.burst}
+            options = {"rate": incident.rate, "burst": incident.burst} | incident.producer_options
+            return client.for_producers | idempotence, {}, options
 
         group = client.group_settings(self.protocol) | {"auto.offset.reset": "earliest"}
         if name == "copier":
