@@ -194,8 +194,8 @@ librdkafka runs twice. With its *defaults*, a retry can repeat or reorder record
 
 {shown}
 
-The rates [on a long link](figures.md#on-a-long-link) depend on the broker's socket buffers. These are with Apache Kafka's defaults
-and 12 partitions:
+The rates [on a long link](figures.md#on-a-long-link) depend on the broker's socket buffers.
+These are with Apache Kafka's defaults and 12 partitions:
 
 {transfer_table(results)}
 {client_table(results, [(case.title, case, "rate") for case in cases.CLUSTER])}
@@ -363,14 +363,17 @@ Ratios are Klamm's figure divided by the peer's. A ratio within 15 % of its goal
 ### On a long link
 
 The goal is the rate of {LIBRDKAFKA_DEFAULTS}, with `acks=all` and with `acks=1`. The records have 1 kB and a key.
-The links [delay IP packets](method.md#long-links), so TCP's window limits each connection. With 12 partitions, Klamm may open several.
+The links [delay IP packets](method.md#long-links), so TCP's window limits each connection.
+With 12 partitions, Klamm may open several.
 A consumer's rate includes the time to connect and TCP's slow start, and so does that of the TCP connection in its row.
 
 {link_goal_table(results)}
 ### To a distant Apache Kafka
 
-The broker has its default socket buffers, and the topic has 12 partitions. Each [transfer](method.md#transfers) is timed as a whole.
-The goal is {goals.TRANSFER_LEAD} times the rate of the faster peer. The last two columns list the clients in the same order.
+The broker has its default socket buffers, and the topic has 12 partitions.
+Each [transfer](method.md#transfers) is timed as a whole.
+The goal is {goals.TRANSFER_LEAD} times the rate of the faster peer.
+The last two columns list the clients in the same order.
 
 {transfer_table(results)}
 ### At everyday rates
@@ -386,8 +389,9 @@ The last rows are the cases in which a peer comes closest at full speed. A goal 
 {scaling_goal_table(results)}
 ## Threads
 
-Times and sizes are for one record of 1 kB, with 24 partitions on three brokers. The ceiling is [computed](method.md#cores), not measured:
-it is the rate at which the busiest thread would fill one processor. Go moves work between threads, so franz-go has only its total.
+Times and sizes are for one record of 1 kB, with 24 partitions on three brokers.
+The ceiling is [computed](method.md#cores), not measured: the busiest thread would fill one processor at that rate.
+Go moves work between threads, so franz-go has only its total.
 
 {thread_table(results)}
 ## Everyday rates
