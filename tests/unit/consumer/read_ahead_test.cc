@@ -22,7 +22,7 @@ class ReadAheadTest : public ::testing::Test {
     for (const TimePoint end = now_ + time; now_ < end;) {
       now_ += 1ms;
       readAhead_.onFetched(mibPerSecond * kMiB / 1000);
-      readAhead_.update(kMiB, roundTrip, now_);
+      readAhead_.update({.readable = kMiB}, roundTrip, now_);
     }
   }
   /// Fills the buffer, which the application then takes at once.
@@ -30,9 +30,9 @@ class ReadAheadTest : public ::testing::Test {
     const std::size_t full = readAhead_.limit() + 1;
     readAhead_.onFetched(full);
     now_ += 1ms;
-    readAhead_.update(full, 100us, now_);
+    readAhead_.update({.readable = full}, 100us, now_);
     now_ += absence;
-    readAhead_.update(0, 100us, now_);
+    readAhead_.update({.readable = 0}, 100us, now_);
   }
 
   ReadAhead readAhead_;
@@ -58,7 +58,7 @@ TEST_F(ReadAheadTest, DoesNotGrowForRecordsThatNobodyReads) {
   for (std::size_t buffered = kMiB; buffered < 20 * kMiB; buffered += kMiB) {
     now_ += 1ms;
     readAhead_.onFetched(kMiB);
-    readAhead_.update(buffered, 100ms, now_);
+    readAhead_.update({.readable = buffered}, 100ms, now_);
   }
   EXPECT_EQ(readAhead_.limit(), 2 * kMiB);
 }
@@ -71,6 +71,13 @@ TEST_F(ReadAheadTest, DoublesForAnApplicationThatTakesTheWholeBufferAndStaysAway
   takeAllAfter(100ms);
   EXPECT_EQ(readAhead_.limit() / kMiB, 8U);
   read(1, 100us, 20s);
+  EXPECT_EQ(readAhead_.limit(), 2 * kMiB);
+}
+
+TEST_F(ReadAheadTest, DoesNotTakeAPauseForALargePoll) {
+  readAhead_.onFetched(3 * kMiB);
+  readAhead_.update({.readable = 3 * kMiB}, 20ms, now_);
+  readAhead_.update({.paused = 3 * kMiB}, 20ms, now_ + 100ms);
   EXPECT_EQ(readAhead_.limit(), 2 * kMiB);
 }
 

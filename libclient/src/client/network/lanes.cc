@@ -32,8 +32,8 @@ constexpr int kRoundTripsPerPeriod = 6;
 constexpr Duration kShortestPeriod = 200ms;
 /// A lane's first period is its warm-up.
 constexpr int kPeriodsToJudge = 2;
-/// The system takes bytes from a producer only when a third of its buffer is free, which takes a few round trips.
-constexpr int kLongestSilence = 6;
+/// In round trips. A response needs one, and the rest is the time that a broker may take without counting as slow.
+constexpr int kLongestSilence = 3;
 constexpr double kBusyFraction = 0.9;
 /// If the lanes of a step had to share less than this, in bytes per second, their requests could time out.
 constexpr double kLowestRate = 256 * 1024;
@@ -92,8 +92,9 @@ std::size_t Lanes::laneOf(LanePlace& place, bool hasBacklog) noexcept {
 bool Lanes::Meter::add(const Transfer& transfer) noexcept {
   if (since == TimePoint::max()) since = transfer.began;
   bytes += transfer.bytes;
-  if (transfer.backlogs > 0 && transfer.silence <= kLongestSilence * transfer.roundTrip)
-    busy += transfer.ended - transfer.began;
+  const Duration time = transfer.ended - transfer.began;
+  if (transfer.backlogs > 0 && transfer.silence <= std::max(kLongestSilence * transfer.roundTrip, time / 4))
+    busy += time;
 
   const Duration length = transfer.ended - since;
   if (length < std::max(kShortestPeriod, kRoundTripsPerPeriod * transfer.roundTrip)) return false;

@@ -153,6 +153,7 @@ bool Fetcher::want(Broker& broker, const PartitionState& state, RequestedPartiti
   // without this one.
   const auto allowed = static_cast<std::size_t>(requested.isPredicted ? 0 : requested.target.maxBytes);
   if (state.bufferedBytes > allowed) broker.held = true;
+  if (state.bufferedBytes > 0) broker.hasBuffered = true;
   return broker.session.want(std::move(requested));
 }
 
@@ -337,19 +338,21 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
     for (PartitionState* state : partitions.marked()) planCatchUp(*state, cluster, now);
   }
 
-  const std::size_t buffered = bufferedIn(partitions);
-  if (main_ == nullptr) updateReadAhead(buffered, now);
-  return startRequests(buffered, now);
+  if (main_ == nullptr) updateReadAhead(partitions, now);
+  return startRequests(bufferedIn(partitions), now);
 }
 
 std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimePoint now) {
   // When the buffer is full, pause fetching from all brokers. If they competed for the remaining space, one could
-  // starve.
-  const bool full = buffered > (main_ != nullptr ? main_ : this)->bufferLimit();
+  // starve. An empty buffer is never full, even with a fetch.max.bytes of 0.
+  const bool full = buffered > 0 && buffered >= static_cast<std::size_t>(settings_.maxBytes);
+  // This spares a lane with nothing buffered, or other brokers' backlogs would delay its new records.
+  const bool isAhead = buffered > bufferLimit();
 
   std::vector<Request> requests;
   for (auto& [lane, broker] : brokers_) {
-    const bool held = std::exchange(broker.held, false);
+    const bool hasBuffered = std::exchange(broker.hasBuffered, false);
+    const bool held = std::exchange(broker.held, false) || (isAhead && hasBuffered);
     const bool awaitsBackoff = std::exchange(broker.awaitsBackoff, false);
     FirstReads firstReads = std::exchange(broker.firstReads, {});
     if (broker.inFlight || broker.session.wantedCount() == 0) continue;
@@ -640,8 +643,7 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
       samples.emplace_back(state, sample);
   }
   if (!samples.empty()) adaptLimits(samples, partitions, now);
-  // Without a backlog, the estimate may be the time of a long poll.
-  brokers_[result.from].backlogRoundTrip = leavesBacklog ? result.timing.roundTrip : Duration::zero();
+  noteLatency(brokers_[result.from], result.timing, leavesBacklog);
   return refresh;
 }
 

@@ -54,9 +54,9 @@ struct FetchLane {
 /// Plans Fetch requests, with at most one unanswered request per lane. Handles responses in two steps:
 /// validateResponse() scans the bytes without touching shared state, and apply() advances the partitions.
 ///
-/// A lane pauses while any of its partitions has more than its limit buffered. All fetching pauses while unpaused
-/// partitions have fetch.max.bytes buffered, or more than the ReadAhead allows. With onPreview(), the next request can
-/// be sent before a response is complete:
+/// All fetching pauses while unpaused partitions have fetch.max.bytes buffered. A lane also pauses while any of its
+/// partitions has more than its limit buffered, or has records in a buffer that exceeds the ReadAhead. With
+/// onPreview(), the next request can be sent before a response is complete:
 ///
 ///     buffered, one partition:   [response 1: being read][response 2] | hold      until response 1 is drained
 ///     begun, nothing buffered:   [response 3: arriving] <-- [request 4]
@@ -164,15 +164,16 @@ class Fetcher {
     std::optional<InFlight> arriving = {};  ///< partially received; it precedes inFlight
     TimePoint retryAt = {};                 ///< set from a failure until the next response
     RoundTripEstimate roundTrip = {};
-    Duration backlogRoundTrip = {};  ///< that estimate, if the last response has left a backlog
-    bool isFailing = false;          ///< only set with a FetchBudget
+    Duration backlogLatency = {};  ///< of a fetch, if the last response has left a backlog
+    bool isFailing = false;        ///< only set with a FetchBudget
     // Collected by plan().
     bool held = false;
+    bool hasBuffered = false;
     bool awaitsBackoff = false;  ///< its request leaves out a partition, and so must not outlast the backoff
     FirstReads firstReads = {};
 
     [[nodiscard]] bool hasBacklog() const noexcept {
-      return backlogRoundTrip > Duration::zero() && session.wantedCount() > 0;
+      return backlogLatency > Duration::zero() && session.wantedCount() > 0;
     }
   };
   /// Where the metadata says to fetch a partition.
@@ -217,7 +218,8 @@ class Fetcher {
   [[nodiscard]] static std::size_t bufferedIn(const AssignedPartitions& partitions) noexcept;
   /// Returns the most that may be buffered without a pause.
   [[nodiscard]] std::size_t bufferLimit() const noexcept;
-  void updateReadAhead(std::size_t buffered, TimePoint now) noexcept;
+  void updateReadAhead(const AssignedPartitions& partitions, TimePoint now) noexcept;
+  static void noteLatency(Broker& broker, const FetchTiming& timing, bool leavesBacklog) noexcept;
   [[nodiscard]] std::int32_t requestSize(FetchLane lane, const FetchSession& session);
 
   /// Updates the partition in the FetchBudget. Returns false if the next request must leave it out.

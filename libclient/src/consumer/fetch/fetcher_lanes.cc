@@ -98,17 +98,26 @@ std::size_t Fetcher::bufferedIn(const AssignedPartitions& partitions) noexcept {
 
 /// A ParallelConsumer's FetchBudget takes the place of the ReadAhead.
 std::size_t Fetcher::bufferLimit() const noexcept {
-  // An empty buffer is never full, even with a fetch.max.bytes of 0.
-  const auto limit = static_cast<std::size_t>(std::max(settings_.maxBytes - 1, 0));
+  const auto limit = static_cast<std::size_t>(settings_.maxBytes);
   return settings_.adaptsReadAhead && budget_ == nullptr ? std::min(limit, readAhead_.limit()) : limit;
 }
 
-void Fetcher::updateReadAhead(std::size_t buffered, TimePoint now) noexcept {
-  Duration roundTrip = {};
+/// The latency includes the broker's own time, as for records on a cold disk. It rises only gradually, because a single
+/// wait may be one for a processor. Without a backlog, the wait is that of a long poll.
+void Fetcher::noteLatency(Broker& broker, const FetchTiming& timing, bool leavesBacklog) noexcept {
+  const Duration wait = std::min(timing.wait, broker.backlogLatency * 5 / 4);
+  broker.backlogLatency = leavesBacklog ? std::max(timing.roundTrip, wait) : Duration::zero();
+}
+
+void Fetcher::updateReadAhead(const AssignedPartitions& partitions, TimePoint now) noexcept {
+  Duration latency = {};
   for (const auto& [lane, broker] : brokers_) {
-    if (broker.hasBacklog()) roundTrip = std::max(roundTrip, broker.backlogRoundTrip);
+    if (broker.hasBacklog()) latency = std::max(latency, broker.backlogLatency);
   }
-  readAhead_.update(buffered, roundTrip, now);
+  ReadAhead::Buffered buffered;
+  for (const PartitionState* state : partitions.marked())
+    (state->paused ? buffered.paused : buffered.readable) += state->bufferedBytes;
+  readAhead_.update(buffered, latency, now);
 }
 
 std::int32_t Fetcher::requestSize(FetchLane lane, const FetchSession& session) {

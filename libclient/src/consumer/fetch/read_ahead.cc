@@ -25,21 +25,22 @@ constexpr std::size_t kBytesPerPartition = std::size_t{16} * 1024;
 
 }  // namespace
 
-void ReadAhead::update(std::size_t buffered, Duration roundTrip, TimePoint now) noexcept {
+void ReadAhead::update(Buffered buffered, Duration roundTrip, TimePoint now) noexcept {
   if (now <= updatedAt_) return;
   const Seconds elapsed = now - updatedAt_;
-  const auto taken = static_cast<double>(expected_ - std::min(expected_, buffered));
+  const std::size_t left = buffered.readable + buffered.paused;
+  const auto taken = static_cast<double>(expected_ - std::min(expected_, left));
   const Duration horizon = kRoundTrips * roundTrip;
 
   const double weight = -std::expm1(-elapsed / std::max(horizon, kShortestAverage));
   rate_ += (taken / elapsed.count() - rate_) * weight;
   burst_ *= std::exp(-elapsed / kBurstMemory);
-  if (buffered == 0 && fullSince_ && now - *fullSince_ >= kShortestAbsence) burst_ = std::max(burst_, taken);
+  if (buffered.readable == 0 && fullSince_ && now - *fullSince_ >= kShortestAbsence) burst_ = std::max(burst_, taken);
 
   const double need = std::max(rate_ * Seconds(horizon).count(), burst_);
   need_ = static_cast<std::size_t>(std::clamp<double>(need, kUnit, INT32_MAX));
-  fullSince_ = buffered > limit() ? fullSince_.value_or(now) : std::optional<TimePoint>();
-  expected_ = buffered;
+  fullSince_ = buffered.readable > limit() ? fullSince_.value_or(now) : std::optional<TimePoint>();
+  expected_ = left;
   updatedAt_ = now;
 }
 

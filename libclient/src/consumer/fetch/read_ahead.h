@@ -19,10 +19,15 @@ namespace klamm::consumer {
 /// Threading: not synchronized.
 class ReadAhead {
  public:
+  struct Buffered {
+    std::size_t readable = 0;
+    std::size_t paused = 0;
+  };
+
   /// Records that this many bytes have entered the buffer.
   void onFetched(std::size_t bytes) noexcept { expected_ += bytes; }
-  /// Follows the buffer. `roundTrip` is the longest to a broker that has a backlog.
-  void update(std::size_t buffered, Duration roundTrip, TimePoint now) noexcept;
+  /// Follows the buffer. `roundTrip` is that of the slowest broker with a backlog, including its own time.
+  void update(Buffered buffered, Duration roundTrip, TimePoint now) noexcept;
 
   /// Returns the most that may be buffered without a pause.
   [[nodiscard]] std::size_t limit() const noexcept { return 2 * need_; }

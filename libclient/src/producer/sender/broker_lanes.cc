@@ -15,6 +15,8 @@ namespace {
 
 /// A connection stays busy if it has this many times what it carries during its fastest request.
 constexpr double kPipelineDepth = 3;
+/// A socket takes more bytes only when a third of its buffer is free, which can be this many round trips later.
+constexpr int kRoundTripsBetweenWrites = 3;
 
 }  // namespace
 
@@ -52,7 +54,7 @@ void BrokerLanes::onResponse(const DrainedRequest& request, std::int32_t throttl
                      .bytes = bytes,
                      .began = began,
                      .ended = now,
-                     .silence = now - std::max(began, status.lastWritten),
+                     .silence = now - std::max(began, status.lastWritten) - kRoundTripsBetweenWrites * status.roundTrip,
                      .roundTrip = status.roundTrip,
                      .backlogs = request.leavesBacklog ? backlogs() : 0});
 

@@ -775,6 +775,7 @@ void Sender::readResponse(DrainedRequest& request, const ProduceResponse& respon
       const Error error = partitionResponse.errorCode == ErrorCode::None
                               ? Error()
                               : Error(partitionResponse.errorCode, partitionResponse.errorMessage.value_or(""));
+      if (mayBeDisplaced(request, error.code())) ++(*batch)->unsentAttempts;
       endAttempt(std::move(*batch), partitionResponse, error, actions);
     }
   }
@@ -794,6 +795,13 @@ void Sender::readResponse(DrainedRequest& request, const ProduceResponse& respon
     endAttempt(std::move(batch), {}, Error(ErrorCode::NetworkException, "the partition is missing from the response"),
                actions);
   }
+}
+
+/// Apache Kafka queues one request of a transaction for its coordinator, and refuses that one if another arrives. Only
+/// our lanes cause that, so the attempt must not count towards `retries`.
+bool Sender::mayBeDisplaced(const DrainedRequest& request, ErrorCode code) const {
+  return transactions_ != nullptr && (code == ErrorCode::NotEnoughReplicas || code == ErrorCode::NetworkException) &&
+         nodes_.at(request.node->id)->hasExtra();
 }
 
 void Sender::endAttempt(std::unique_ptr<Batch>&& batch,

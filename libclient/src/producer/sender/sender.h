@@ -139,6 +139,7 @@ class Sender {
   void retryUnsent(SenderActions& actions);
   void measure(const DrainedRequest& request, const Result<protocol::ProduceResponse>& result);
   void readResponse(DrainedRequest& request, const protocol::ProduceResponse& response, SenderActions& actions);
+  [[nodiscard]] bool mayBeDisplaced(const DrainedRequest& request, ErrorCode code) const;
   void endAttempt(std::unique_ptr<Batch>&& batch,
                   const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
                   SenderActions& actions);
