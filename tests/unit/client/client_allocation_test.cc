@@ -61,5 +61,26 @@ TEST(LeaderHints, CopyTheirTopicOnlyOnce) {
   EXPECT_EQ(core.snapshot()->partition("t", kPartitions - 1)->leader, 1);
 }
 
+TEST(NewTopics, CostTheSameHoweverManyAreKnown) {
+  MetadataCore core{ClientSettings()};
+  std::uint64_t count = 0;
+  const auto allocationsFor = [&](int topics) {
+    const std::size_t before = test::allocationCount();
+    for (int i = 0; i < topics; ++i) {
+      const std::string name = "topic-" + std::to_string(++count);
+      core.touch(name, {});
+      EXPECT_EQ(core.request({}).topics->size(), 1U);
+      const protocol::MetadataResponse response{.brokers = {{.nodeId = 1}},
+                                                .topics = {{.name = name, .topicId = {0, count}}}};
+      (void)core.onResponse(response, {}, systemRandom());
+    }
+    return test::allocationCount() - before;
+  };
+  const std::size_t first = allocationsFor(100);
+  allocationsFor(800);
+  EXPECT_LT(allocationsFor(100), 2 * first);
+  EXPECT_EQ(core.snapshot()->topic(Uuid{0, 1})->name, "topic-1");
+}
+
 }  // namespace
 }  // namespace klamm::client

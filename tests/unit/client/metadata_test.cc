@@ -52,6 +52,12 @@ MetadataResponse failedTopic(const std::string& name, ErrorCode code) {
   return response;
 }
 
+MetadataResponse withTopic(const std::string& name, Uuid id) {
+  MetadataResponse response = clusterOf({1});
+  addTopic(response, name, id, {{1, 0}});
+  return response;
+}
+
 std::vector<std::string> namesIn(const MetadataRequest& request) {
   std::vector<std::string> names;
   if (!request.topics) return {"(all)"};
@@ -142,6 +148,58 @@ TEST_F(MetadataCoreTest, ANewTopicDoesNotWaitForTheBackoffOfAMissingOne) {
   ASSERT_TRUE(poll());
   respond(missing);
   EXPECT_FALSE(poll());
+}
+
+TEST_F(MetadataCoreTest, ATopicThatIsBeingCreatedIsRetriedAlone) {
+  core_.touch("a", now_);
+  know(withTopic("a", kIdA));
+  core_.touch("b", now_);
+  EXPECT_EQ(namesIn(*poll()), Names{"b"});
+  respond(failedTopic("b", ErrorCode::UnknownTopicOrPartition));
+  EXPECT_FALSE(poll());
+  now_ += Millis(300);
+  EXPECT_EQ(namesIn(poll().value()), Names{"b"});
+  respond(withTopic("b", kIdB));
+  EXPECT_TRUE(core_.snapshot()->topic(kIdA) && core_.snapshot()->topic(kIdB));
+  EXPECT_GT(core_.nextAttempt(), now_ + std::chrono::minutes(1));
+}
+
+TEST_F(MetadataCoreTest, NewTopicsNeitherCarryNorPostponeAPendingUpdate) {
+  core_.touch("a", now_);
+  know(withTopic("a", kIdA));
+  core_.requestUpdate();
+  const TimePoint due = core_.nextAttempt();
+  for (const char* topic : {"b", "c"}) {
+    now_ += Millis(30);
+    core_.touch(topic, now_);
+    EXPECT_EQ(namesIn(poll().value()), Names{topic});
+    respond(withTopic(topic, {}));
+    EXPECT_EQ(core_.nextAttempt(), due);
+  }
+  now_ = due;
+  core_.touch("d", now_);
+  EXPECT_EQ(namesIn(*poll()), (Names{"a", "b", "c", "d"}));
+}
+
+TEST_F(MetadataCoreTest, APartialResponseDropsOnlyTheTopicsThatAreStillIdle) {
+  MetadataResponse both = withTopic("a", kIdA);
+  addTopic(both, "b", kIdB, {{1, 0}});
+  for (const char* topic : {"a", "b"}) core_.touch(topic, now_);
+  know(both);
+  const Snapshot before = core_.snapshot();
+  now_ += settings_.metadataMaxIdle - std::chrono::seconds(1);
+  core_.touch("c", now_);
+  EXPECT_EQ(namesIn(*poll()), Names{"c"});
+  EXPECT_TRUE(core_.touch("b", now_));
+  respond(withTopic("c", {}));
+  EXPECT_FALSE(core_.snapshot()->topic("a") || core_.snapshot()->topic(kIdA));
+  EXPECT_TRUE(core_.snapshot()->topic(kIdB) && before->topic(kIdA));
+
+  // The topic was recreated meanwhile.
+  EXPECT_EQ(namesIn(*poll()), Names{"b"});
+  respond(withTopic("b", kIdA));
+  EXPECT_EQ(core_.snapshot()->topic(kIdA)->name, "b");
+  EXPECT_EQ(core_.snapshot()->topic(kIdB), nullptr);
 }
 
 TEST_F(MetadataCoreTest, RequestsAllTopicsForPatternSubscriptions) {

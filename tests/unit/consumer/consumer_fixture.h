@@ -45,7 +45,7 @@ class FakeMetadata final : public client::Metadata {
     for (int i = 0; i < partitions; ++i)
       topic->partitions.push_back({.partition = i, .leader = leader_, .leaderEpoch = epoch});
     next->topics[name] = topic;
-    std::erase_if(next->namesById, [&](const auto& entry) { return entry.second == name; });
+    if (const auto* former = snapshot_->topic(name)) next->namesById.erase(former->id);
     if (!topicId_.isZero()) next->namesById[topicId_] = name;
     snapshot_ = next;
     for (const auto& listener : listeners_) {

@@ -13,13 +13,13 @@
 namespace klamm::client {
 
 const TopicMetadata* ClusterSnapshot::topic(std::string_view name) const noexcept {
-  const auto at = topics.find(name);
-  return at == topics.end() ? nullptr : at->second.get();
+  const auto* entry = topics.get(name);
+  return entry != nullptr ? entry->get() : nullptr;
 }
 
 const TopicMetadata* ClusterSnapshot::topic(const Uuid& id) const noexcept {
-  const auto at = namesById.find(id);
-  return at == namesById.end() ? nullptr : topic(at->second);
+  const std::string* name = namesById.get(id);
+  return name != nullptr ? topic(*name) : nullptr;
 }
 
 const PartitionMetadata* ClusterSnapshot::partition(std::string_view name, std::int32_t partition) const noexcept {

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "client/metadata/shared_map.h"
 #include "client/network/network_client.h"
 
 namespace klamm::detail {
@@ -48,11 +49,7 @@ struct TopicMetadata {
 /// One state of the cluster. Threading: immutable; share it by shared_ptr.
 class ClusterSnapshot {
  public:
-  struct TextHash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view text) const noexcept { return std::hash<std::string_view>()(text); }
-  };
-  using TopicMap = std::unordered_map<std::string, std::shared_ptr<const TopicMetadata>, TextHash, std::equal_to<>>;
+  using TopicMap = SharedMap<std::string, std::shared_ptr<const TopicMetadata>, std::string_view>;
 
   std::uint64_t version = 0;  ///< incremented by each update; 0 before the first
   TimePoint updatedAt = {};   ///< time of the last full response
@@ -61,7 +58,9 @@ class ClusterSnapshot {
   std::map<NodeId, Node> nodes = {};
   TopicMap topics = {};
   bool hasAllTopics = false;  ///< otherwise it has only the topics that were in use
-  std::unordered_map<Uuid, std::string> namesById = {};
+  /// The update concerned only some topics. The others share their entries with the snapshot before it.
+  bool isPartial = false;
+  SharedMap<Uuid, std::string> namesById = {};
 
   /// Returns null if the snapshot lacks the topic. A topic that the broker rejected is present, with an error.
   [[nodiscard]] const TopicMetadata* topic(std::string_view name) const noexcept;

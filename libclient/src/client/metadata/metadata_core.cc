@@ -3,8 +3,9 @@
 //
 // A topic is *in use* if a producer has touched it recently (touched_), or if a consumer has set it (topics_). A
 // consumer with a pattern needs all topics (allTopics_), and then sets those that match.
-// A *full* request names every topic in use. A *partial* one names only a producer's new topics, so that a producer
-// with many topics does not fetch them all for each new one (KIP-526).
+// A *full* request names every topic in use. A *partial* one names only a producer's new topics (KIP-526), and is
+// repeated for those with a transient error, such as a topic that is being created. The cost of a partial request and
+// of its response does not depend on the number of other topics.
 // A *repeat* is a response that changes no leader. The back-off grows with each failure or repeat in a row (KIP-580).
 //
 // Invariants:
@@ -19,6 +20,7 @@
 #include "client/metadata/metadata_core.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/check.h"
@@ -63,12 +65,19 @@ bool hasSameLeaders(const TopicMetadata& topic, const TopicMetadata* before) {
   return before->id == topic.id && std::ranges::equal(before->partitions, topic.partitions, {}, leader, leader);
 }
 
-/// Does nothing if the snapshot already has a topic of that name.
+void removeFrom(ClusterSnapshot& snapshot, std::string_view name) {
+  const TopicMetadata* topic = snapshot.topic(name);
+  if (topic == nullptr) return;
+  snapshot.namesById.erase(topic->id);
+  snapshot.topics.erase(name);
+}
+
 void addTo(ClusterSnapshot& snapshot, const std::shared_ptr<const TopicMetadata>& topic) {
-  const bool isAdded = snapshot.topics.emplace(topic->name, topic).second;
-  // Old brokers report no topic ids, and a topic with an error may have none. A topic that was not added may be the
-  // predecessor of a recreated one, and its id must not lead to the new topic.
-  if (isAdded && !topic->id.isZero()) snapshot.namesById.emplace(topic->id, topic->name);
+  // The id of a recreated topic's predecessor must not lead to the new topic.
+  removeFrom(snapshot, topic->name);
+  snapshot.topics[topic->name] = topic;
+  // Old brokers report no topic ids, and a topic with an error may have none.
+  if (!topic->id.isZero()) snapshot.namesById[topic->id] = topic->name;
 }
 
 /// No request can name such a topic, so its user would wait until its timeout. It gets the error that a broker
@@ -77,7 +86,7 @@ void refuseIfTooLong(const std::string& name, ClusterSnapshot& snapshot) {
   // The protocol's strings hold at most 32,767 bytes.
   if (!isTooLong(name)) return;
   const TopicMetadata refused{.name = name, .error = ErrorCode::InvalidTopicException};
-  snapshot.topics.emplace(name, std::make_shared<const TopicMetadata>(refused));
+  addTo(snapshot, std::make_shared<const TopicMetadata>(refused));
 }
 
 }  // namespace
@@ -93,29 +102,28 @@ MetadataCore::MetadataCore(const ClientSettings& settings)
 // ---- Interest ------------------------------------------------------------------------------------------------------
 
 bool MetadataCore::touch(std::string_view topic, TimePoint now) {
-  if (const auto at = touched_.find(topic); at != touched_.end()) {
-    at->second = now + maxIdle_;
-    return false;
-  }
-
   // A topic that the full requests already cover needs no request of its own.
-  const bool isNew = !topics_.contains(topic) && !allTopics_;
+  const bool isNew = !isInUse(topic) && !allTopics_;
   // Fill newTopics_ first. If that allocation failed after touched_ had the topic, the next call would request nothing.
   if (isNew) newTopics_.emplace(topic);
-  touched_.emplace(topic, now + maxIdle_);
+  touched_.touch(topic, now);
   if (!isNew) return false;
-  skipBackoff();
+  hasNewTopic_ = true;
+  repeats_ = 0;
   return true;
 }
 
 bool MetadataCore::isIdleSince(std::string_view topic, TimePoint since) const {
-  const auto touched = touched_.find(topic);
-  return touched != touched_.end() && touched->second - maxIdle_ < since && !topics_.contains(topic);
+  const TouchedTopics::Entry* touched = touched_.find(topic);
+  return touched != nullptr && touched->touchedAt < since && !topics_.contains(topic);
+}
+
+void MetadataCore::noteUnused(const std::string& topic) {
+  if (snapshot_->topic(topic) != nullptr) unusedTopics_.insert(topic);
 }
 
 void MetadataCore::setTopics(std::vector<std::string> topics) {
-  std::set<std::string, std::less<>> wanted(std::make_move_iterator(topics.begin()),
-                                            std::make_move_iterator(topics.end()));
+  Names wanted(std::make_move_iterator(topics.begin()), std::make_move_iterator(topics.end()));
   const bool needsUpdate = std::any_of(wanted.begin(), wanted.end(), [this](const std::string& name) {
     if (isInUse(name)) return false;
     const TopicMetadata* known = snapshot_->topic(name);
@@ -124,6 +132,9 @@ void MetadataCore::setTopics(std::vector<std::string> topics) {
     // not in use. Without a pattern, no request has kept the topic up to date, even if the snapshot still has it.
     return !allTopics_ || known == nullptr || isRetriableFailure(*known);
   });
+  for (const std::string& name : topics_) {
+    if (!wanted.contains(name)) noteUnused(name);
+  }
   topics_ = std::move(wanted);
   if (needsUpdate) requestImmediateUpdate();
 }
@@ -142,19 +153,14 @@ void MetadataCore::setAllTopics(bool all) {
 
 void MetadataCore::requestImmediateUpdate() {
   ++requestedUpdates_;
-  skipBackoff();
+  notBefore_ = {};
+  repeats_ = 0;
+  hasNewInterest_ = true;
 }
 
 void MetadataCore::requestRetry() {
   // One pending update is enough: no request is in flight here, so the next one completes them all.
   if (requestedUpdates_ == completedUpdates_) ++requestedUpdates_;
-}
-
-/// A new topic must not wait for the back-off that another topic has caused, such as one that does not exist.
-void MetadataCore::skipBackoff() {
-  notBefore_ = {};
-  repeats_ = 0;
-  hasNewInterest_ = true;
 }
 
 // ---- Requests -------------------------------------------------------------------------------------------------------
@@ -163,31 +169,51 @@ bool MetadataCore::shouldSend(TimePoint now) const { return now >= nextAttempt()
 
 TimePoint MetadataCore::nextAttempt() const {
   if (inFlight_) return TimePoint::max();
-  // A pending update or a new topic waits only for the back-off. Otherwise the next request is the periodic refresh.
-  return requestedUpdates_ > completedUpdates_ || !newTopics_.empty() ? notBefore_ : std::max(staleAt_, notBefore_);
+  // A new topic must not wait for the back-off that another topic has caused, such as one that does not exist.
+  if (hasNewTopic_) return {};
+  // A pending update or retry waits only for the back-off. Otherwise the next request is the periodic refresh.
+  const bool isPending = requestedUpdates_ > completedUpdates_ || !newTopics_.empty() || !failedTopics_.empty();
+  return isPending ? notBefore_ : std::max(staleAt_, notBefore_);
 }
 
 protocol::MetadataRequest MetadataCore::request(TimePoint now) {
   KLAMM_CHECK(shouldSend(now));
 
   // Idle topics expire, or a producer would keep requesting every topic that it has ever used.
-  const auto newTopics = std::exchange(newTopics_, {});
-  std::erase_if(touched_, [now](const auto& entry) { return entry.second <= now; });
+  while (const auto idle = touched_.takeIdle(now - maxIdle_)) noteUnused(*idle);
+  chooseTopics(now);
 
-  // The first request (at version 0) is always full, because only a full response starts the periodic refresh. A later
-  // one is full if an update is pending or that refresh is due.
-  isPartial_ = snapshot_->version != 0 && !wantsFullUpdate(now);
-  KLAMM_CHECK(!isPartial_ || (!newTopics.empty() && !allTopics_));
   // A periodic refresh is not a retry, nor is a request long after the back-off has ended. If their repeats added up, a
   // client of a stable cluster would meet its next leader change with the longest back-off.
   if (now >= std::min(staleAt_, notBefore_ + backoff_.limit)) repeats_ = 0;
   // Retries keep the time of the first attempt, or the rebootstrap trigger would never be reached.
   if (!awaitedSince_) awaitedSince_ = now;
   inFlight_ = true;
-  sentUpdates_ = requestedUpdates_;
+  sentUpdates_ = isPartial_ ? completedUpdates_ : requestedUpdates_;
   hasNewInterest_ = false;
+  hasNewTopic_ = false;
   sentAllTopics_ = allTopics_;
+  return buildRequest();
+}
 
+void MetadataCore::chooseTopics(TimePoint now) {
+  // Only the new topics skip the back-off. If a pending update did too, one missing topic would make the request for
+  // each new topic a full one. After a failure, though, anything in the snapshot may be out of date.
+  const bool hasOnlyNewTopics = snapshot_->version != 0 && now < notBefore_ && failures_ == 0;
+  // The first request (at version 0) is always full, because only a full response starts the periodic refresh. A later
+  // one is full if an update is pending or that refresh is due.
+  isPartial_ = hasOnlyNewTopics || (snapshot_->version != 0 && !wantsFullUpdate(now));
+  KLAMM_CHECK(!isPartial_ || !allTopics_);
+  isAheadOfRetry_ = hasOnlyNewTopics && (wantsFullUpdate(now) || !failedTopics_.empty());
+
+  sentTopics_ = std::exchange(newTopics_, {});
+  if (hasOnlyNewTopics) return;
+  for (const std::string& name : std::exchange(failedTopics_, {})) {
+    if (isInUse(name)) sentTopics_.insert(name);
+  }
+}
+
+protocol::MetadataRequest MetadataCore::buildRequest() const {
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = allowAutoTopicCreation_;
   // A null list asks for all topics, and an empty one only for the brokers.
@@ -196,10 +222,10 @@ protocol::MetadataRequest MetadataCore::request(TimePoint now) {
 
   std::set<std::string_view> names;
   if (isPartial_) {
-    names.insert(newTopics.begin(), newTopics.end());
+    names.insert(sentTopics_.begin(), sentTopics_.end());
   } else {
     names.insert(topics_.begin(), topics_.end());
-    for (const auto& [name, until] : touched_) names.insert(name);
+    for (const auto& touched : touched_.entries()) names.insert(touched.name);
   }
   // One name that cannot be encoded would fail the request for all topics.
   std::erase_if(names, isTooLong);
@@ -220,6 +246,7 @@ MetadataCore::Outcome MetadataCore::onFailure(TimePoint now, Random& random) {
   // forgotten until the next refresh.
   requestRetry();
   repeats_ = 0;
+  hasNewTopic_ = false;
 
   // The known brokers may all have been replaced. After metadata.recovery.rebootstrap.trigger.ms without a good
   // response, return to the bootstrap addresses (KIP-1102), unless metadata.recovery.strategy is none. The period then
@@ -239,18 +266,18 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   // A broker that is still starting may list no brokers. In such a snapshot, no partition would have a leader.
   if (response.errorCode != ErrorCode::None || response.brokers.empty()) return onFailure(now, random);
 
-  const std::shared_ptr<ClusterSnapshot> next = snapshotWithoutTopics(response, now);
-  const Findings findings = addTopics(response, *next, now);
+  const std::shared_ptr<ClusterSnapshot> next = snapshotWithBrokers(response, now);
   keepUnrequested(*next);
+  Findings findings = addTopics(response, *next, now);
   refuseTooLongNames(*next);
   snapshot_ = next;
 
-  completeRequest();
-  planNextRequest(findings, now, random);
+  completeRequest(response);
+  planNextRequest(std::move(findings), now, random);
   return Outcome::Updated;
 }
 
-std::shared_ptr<ClusterSnapshot> MetadataCore::snapshotWithoutTopics(const Response& response, TimePoint now) const {
+std::shared_ptr<ClusterSnapshot> MetadataCore::snapshotWithBrokers(const Response& response, TimePoint now) const {
   auto next = std::make_shared<ClusterSnapshot>();
   next->version = snapshot_->version + 1;
   // A partial response has not refreshed the other topics, so the metadata-age metric keeps growing.
@@ -258,10 +285,27 @@ std::shared_ptr<ClusterSnapshot> MetadataCore::snapshotWithoutTopics(const Respo
   next->clusterId = response.clusterId.value_or("");
   next->controllerId = response.controllerId;
   next->hasAllTopics = sentAllTopics_;
+  next->isPartial = isPartial_;
   for (const auto& broker : response.brokers) {
     next->nodes[broker.nodeId] = {.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack};
   }
   return next;
+}
+
+void MetadataCore::keepUnrequested(ClusterSnapshot& next) const {
+  if (isPartial_) {
+    next.topics = snapshot_->topics;
+    next.namesById = snapshot_->namesById;
+    for (const std::string& name : unusedTopics_) {
+      if (!isInUse(name)) removeFrom(next, name);
+    }
+    return;
+  }
+  // A full response lacks a topic that had expired, and was touched again while the request was in flight. The producer
+  // would forget the partitions of a topic that is dropped here.
+  for (const std::string& name : newTopics_) {
+    if (const auto* topic = snapshot_->topics.get(name)) addTo(next, *topic);
+  }
 }
 
 MetadataCore::Findings MetadataCore::addTopics(const Response& response, ClusterSnapshot& next, TimePoint now) const {
@@ -277,7 +321,7 @@ MetadataCore::Findings MetadataCore::addTopics(const Response& response, Cluster
     // that list again and again. In any other response every topic counts, even one that we requested by id and that is
     // not in use.
     if (!sentAllTopics_ || isInUse(topic->name)) {
-      if (isRetriableFailure(*topic)) findings.needsRetry = true;
+      if (isRetriableFailure(*topic)) findings.failed.insert(topic->name);
       if (!hasSameLeaders(*topic, snapshot_->topic(topic->name))) findings.isRepeat = false;
     }
     // Only a consumer needs an early refresh. A producer asks again with its next record.
@@ -287,21 +331,16 @@ MetadataCore::Findings MetadataCore::addTopics(const Response& response, Cluster
   return findings;
 }
 
-void MetadataCore::keepUnrequested(ClusterSnapshot& next) const {
-  for (const auto& [name, topic] : snapshot_->topics) {
-    // A partial response lacks all older topics. A full one lacks a topic that had expired, and was touched again while
-    // the request was in flight. The producer would forget the partitions of a topic that is dropped here.
-    const bool stays = isPartial_ ? isInUse(name) : newTopics_.contains(name);
-    if (stays) addTo(next, topic);
-  }
-}
-
 void MetadataCore::refuseTooLongNames(ClusterSnapshot& next) const {
+  if (isPartial_) {
+    for (const std::string& name : sentTopics_) refuseIfTooLong(name, next);
+    return;
+  }
   for (const std::string& name : topics_) refuseIfTooLong(name, next);
-  for (const auto& [name, until] : touched_) refuseIfTooLong(name, next);
+  for (const auto& touched : touched_.entries()) refuseIfTooLong(touched.name, next);
 }
 
-void MetadataCore::completeRequest() {
+void MetadataCore::completeRequest(const Response& response) {
   KLAMM_CHECK(completedUpdates_ <= sentUpdates_ && sentUpdates_ <= requestedUpdates_);
   inFlight_ = false;
   completedUpdates_ = sentUpdates_;
@@ -309,18 +348,29 @@ void MetadataCore::completeRequest() {
   failures_ = 0;
   // After forgetEpochs(), only a full response has replaced the old epochs of every topic.
   if (!isPartial_) comparesEpochs_ = true;
+
+  unusedTopics_.clear();
+  for (const auto& topic : response.topics) {
+    if (topic.name && !isInUse(*topic.name)) noteUnused(*topic.name);
+  }
 }
 
-void MetadataCore::planNextRequest(const Findings& findings, TimePoint now, Random& random) {
+void MetadataCore::planNextRequest(Findings findings, TimePoint now, Random& random) {
   // A partial response must not postpone the refresh, or a steady supply of new topics would prevent it.
   if (!isPartial_) staleAt_ = now + (findings.isConsumerDenied ? std::min(maxAge_, kDeniedMaxAge) : maxAge_);
   // Without a retry, a topic that is being created or has no leader would stay unusable until the next refresh.
-  if (findings.needsRetry) requestRetry();
+  if (isPartial_)
+    failedTopics_.merge(findings.failed);
+  else if (!findings.failed.empty())
+    requestRetry();
 
-  // Repeats slow down the requests while the cluster makes no progress, like Java's equivalentResponseCount. A topic
-  // that was added while the request was in flight must not wait for that back-off.
+  // Repeats slow down the requests while the cluster makes no progress, like Java's equivalentResponseCount. A
+  // consumer's topic that was added while the request was in flight must not wait for that back-off.
   repeats_ = findings.isRepeat ? repeats_ + 1 : 0;
-  if (!hasNewInterest_) notBefore_ = now + backoff_.after(repeats_, random);
+  if (hasNewInterest_) return;
+  // A steady supply of new topics must not postpone a retry either.
+  const TimePoint backoffEnds = now + backoff_.after(repeats_, random);
+  notBefore_ = isAheadOfRetry_ ? std::min(notBefore_, backoffEnds) : backoffEnds;
 }
 
 /// Returns a topic of the response, but with the known state of each partition for which the response is out of date.
@@ -402,6 +452,7 @@ bool MetadataCore::applyHints(const std::vector<LeaderHint>& hints, const std::v
   if (!next) return false;
   for (const Node& node : nodes) next->nodes[node.id] = node;
   ++next->version;
+  next->isPartial = true;
   snapshot_ = std::move(next);
   return true;
 }

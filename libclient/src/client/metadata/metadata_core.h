@@ -2,7 +2,6 @@
 // Decides when to request metadata and for which topics, and applies the responses.
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,6 +13,7 @@
 #include "base/random.h"
 #include "client/config/client_settings.h"
 #include "client/metadata/metadata.h"
+#include "client/metadata/touched_topics.h"
 #include "protocol/03_metadata.h"
 
 namespace klamm::client {
@@ -58,9 +58,10 @@ class MetadataCore {
   [[nodiscard]] const Snapshot& snapshot() const noexcept { return snapshot_; }
 
  private:
+  using Names = std::set<std::string, std::less<>>;
   /// What the topics of a response mean for the next request.
   struct Findings {
-    bool needsRetry = false;        ///< a topic has a transient error
+    Names failed = {};              ///< the topics with a transient error
     bool isRepeat = false;          ///< no leader has changed
     bool isConsumerDenied = false;  ///< the user may not describe a topic of setTopics()
   };
@@ -69,24 +70,29 @@ class MetadataCore {
   void requestImmediateUpdate();
   /// Requests a full update after the back-off, unless one is pending.
   void requestRetry();
-  void skipBackoff();
   [[nodiscard]] bool wantsFullUpdate(TimePoint now) const {
     return requestedUpdates_ > completedUpdates_ || now >= staleAt_;
   }
   [[nodiscard]] bool isInUse(std::string_view topic) const {
-    return topics_.contains(topic) || touched_.contains(topic);
+    return topics_.contains(topic) || touched_.find(topic) != nullptr;
   }
+  /// Makes the next response drop the topic, unless it is in use again by then.
+  void noteUnused(const std::string& topic);
+
+  // The steps of request(), in order.
+  void chooseTopics(TimePoint now);
+  [[nodiscard]] protocol::MetadataRequest buildRequest() const;
 
   // The steps of onResponse(), in order.
-  [[nodiscard]] std::shared_ptr<ClusterSnapshot> snapshotWithoutTopics(const protocol::MetadataResponse& response,
-                                                                       TimePoint now) const;
-  [[nodiscard]] Findings addTopics(const protocol::MetadataResponse& response, ClusterSnapshot& next,
-                                   TimePoint now) const;
+  [[nodiscard]] std::shared_ptr<ClusterSnapshot> snapshotWithBrokers(const protocol::MetadataResponse& response,
+                                                                     TimePoint now) const;
   /// Copies the topics that are in use, but that the request did not name.
   void keepUnrequested(ClusterSnapshot& next) const;
+  [[nodiscard]] Findings addTopics(const protocol::MetadataResponse& response, ClusterSnapshot& next,
+                                   TimePoint now) const;
   void refuseTooLongNames(ClusterSnapshot& next) const;
-  void completeRequest();
-  void planNextRequest(const Findings& findings, TimePoint now, Random& random);
+  void completeRequest(const protocol::MetadataResponse& response);
+  void planNextRequest(Findings findings, TimePoint now, Random& random);
 
   [[nodiscard]] std::shared_ptr<const TopicMetadata> merged(
       const protocol::MetadataResponse::MetadataResponseTopic& topic, const ClusterSnapshot& next, TimePoint now) const;
@@ -98,9 +104,11 @@ class MetadataCore {
   bool allowAutoTopicCreation_;
   bool rebootstrap_;
 
-  std::map<std::string, TimePoint, std::less<>> touched_;  ///< topics in use, with their expiry times
-  std::set<std::string, std::less<>> newTopics_;           ///< those of them that no request has named yet
-  std::set<std::string, std::less<>> topics_;
+  TouchedTopics touched_;
+  Names newTopics_;     ///< those of them that no request has named yet
+  Names failedTopics_;  ///< those that had a transient error in a partial response
+  Names unusedTopics_;  ///< the topics of the snapshot that may no longer be in use
+  Names topics_;
   std::vector<Uuid> topicIds_;
   bool allTopics_ = false;
 
@@ -109,9 +117,12 @@ class MetadataCore {
   std::uint64_t sentUpdates_ = 0;       ///< value of requestedUpdates_ when the request in flight was sent
   bool sentAllTopics_ = false;          ///< value of allTopics_ when the request in flight was sent
   bool isPartial_ = false;              ///< of the request in flight
+  bool isAheadOfRetry_ = false;         ///< the request in flight has overtaken one that waits for the back-off
+  Names sentTopics_;                    ///< those of the request in flight, if it is partial
   bool inFlight_ = false;
   TimePoint notBefore_ = {};     ///< back-off
-  bool hasNewInterest_ = false;  ///< skipBackoff() was called after the last request
+  bool hasNewInterest_ = false;  ///< requestImmediateUpdate() was called after the last request
+  bool hasNewTopic_ = false;     ///< touch() has found a new topic after the last request or failure
   TimePoint staleAt_ = TimePoint::max();
   std::uint32_t failures_ = 0;
   std::uint32_t repeats_ = 0;  ///< responses in a row that have changed no leader

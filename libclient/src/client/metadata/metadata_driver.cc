@@ -124,6 +124,7 @@ void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waite
     closed = closed_;
     if (!closed) {
       waiters_.push_back({after, deadline, std::move(waiter)});
+      firstDeadline_ = std::min(firstDeadline_, deadline);
       // A client without topics, such as an admin client, requests nothing by itself. Its first waiter would time out.
       if (core_.snapshot()->version == 0) core_.requestUpdate();
       // The update may have arrived since the caller read the version, and the next may be minutes away.
@@ -156,8 +157,7 @@ void MetadataDriver::run() {
     isRunScheduled_ = false;
     if (closed_) return;
     if (core_.shouldSend(now)) request = core_.request(now);
-    wake = core_.nextAttempt();
-    for (const PendingWait& wait : waiters_) wake = std::min(wake, wait.deadline);
+    wake = std::min(core_.nextAttempt(), firstDeadline_);
   }
 
   // One timer serves the next request and the waiters' deadlines. If there is neither, an event schedules the next run.
@@ -272,31 +272,20 @@ void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
   // One send to a missing topic must not make it unhealthy for that long.
   const TimePoint now = loop_.now();
   const TimePoint since = std::min(std::exchange(topicsReportedAt_, now), now - StallLog::kWarnAfter);
-  const auto isIdle = [&](const std::string& name) {
-    MutexLock lock(mutex_);
-    return core_.isIdleSince(name, since);
-  };
+
+  // A topic with a permanent error is visited even if the response lacks it, because it decides the client's health.
+  std::vector<std::string> names = cluster.topics.differences(lastTopics_);
+  names.insert(names.end(), reported_.begin(), reported_.end());
+  lastTopics_ = cluster.topics;
 
   std::string problem;
-  for (const auto& [name, topic] : cluster.topics) {
-    if (topic->error != ErrorCode::None && isIdle(name)) {
-      topics_.forget(StallLog::Subject(name));
-      continue;
-    }
-
-    const bool isTransient = isRetriable(topic->error);
-    if (isTransient)
-      topics_.fail(StallLog::Subject(name), topic->error, now);
-    else if (topic->error == ErrorCode::None)
-      topics_.succeed(StallLog::Subject(name), now);
-
-    // Each refresh repeats a permanent error. Log it again only if the topic has been free of it in between.
-    if (isTransient || topic->error == ErrorCode::None) {
+  for (const std::string& name : names) {
+    const TopicMetadata* topic = cluster.topic(name);
+    if (topic == nullptr) {
       reported_.erase(name);
       continue;
     }
-    problem = formatted("topic '{}': {}", name, errorSentence(topic->error));
-    if (reported_.insert(name).second) log_.warn("{}", problem);
+    if (std::string text = reportTopic(*topic, since, now); !text.empty()) problem = std::move(text);
   }
 
   if (problem.empty())
@@ -305,10 +294,39 @@ void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
     reportProblem(log_, &reported_, problem, now);
 }
 
+std::string MetadataDriver::reportTopic(const TopicMetadata& topic, TimePoint idleSince, TimePoint now) {
+  const StallLog::Subject subject(topic.name);
+  const auto isIdle = [&] {
+    MutexLock lock(mutex_);
+    return core_.isIdleSince(topic.name, idleSince);
+  };
+  if (topic.error != ErrorCode::None && isIdle()) {
+    topics_.forget(subject);
+    return {};
+  }
+
+  const bool isTransient = isRetriable(topic.error);
+  if (isTransient)
+    topics_.fail(subject, topic.error, now);
+  else if (topic.error == ErrorCode::None)
+    topics_.succeed(subject, now);
+
+  // Each refresh repeats a permanent error. Log it again only if the topic has been free of it in between.
+  if (isTransient || topic.error == ErrorCode::None) {
+    reported_.erase(topic.name);
+    return {};
+  }
+  std::string problem = formatted("topic '{}': {}", topic.name, errorSentence(topic.error));
+  if (reported_.insert(topic.name).second) log_.warn("{}", problem);
+  return problem;
+}
+
 void MetadataDriver::reportLeaders(const Snapshot& cluster) {
   const Snapshot before = std::exchange(logged_, cluster);
   if (!before) return;
-  for (const auto& [name, topic] : cluster->topics) {
+  for (const std::string& name : cluster->topics.differences(before->topics)) {
+    const TopicMetadata* topic = cluster->topic(name);
+    if (topic == nullptr) continue;
     for (const PartitionMetadata& now : topic->partitions) {
       const PartitionMetadata* was = before->partition(name, now.partition);
       // A partition that is new to the snapshot has no former leader to report.
@@ -329,7 +347,7 @@ void MetadataDriver::publish() {
     snapshot = core_.snapshot();
     for (const auto& [id, listener] : listeners_) listeners.push_back(listener);
   }
-  // The comparison visits every partition, so skip it unless its lines are logged.
+  // The comparison visits every partition of a full response, so skip it unless its lines are logged.
   if (log_.enabled(LogLevel::Debug)) reportLeaders(snapshot);
   for (const auto& listener : listeners) (*listener)(snapshot);
   serveWaiters();
@@ -341,13 +359,24 @@ void MetadataDriver::serveWaiters() {
   {
     MutexLock lock(mutex_);
     snapshot = core_.snapshot();
-    std::erase_if(waiters_, [&](PendingWait& wait) {
-      if (snapshot->version <= wait.after) return false;
-      ready.push_back(std::move(wait.waiter));
-      return true;
-    });
+    ready = takeWaiters([&](const PendingWait& wait) { return snapshot->version > wait.after; });
   }
   for (Waiter& waiter : ready) waiter(snapshot);
+}
+
+std::vector<Metadata::Waiter> MetadataDriver::takeWaiters(const std::function<bool(const PendingWait&)>& isDue) {
+  std::vector<Waiter> due;
+  TimePoint first = TimePoint::max();
+  std::erase_if(waiters_, [&](PendingWait& wait) {
+    if (!isDue(wait)) {
+      first = std::min(first, wait.deadline);
+      return false;
+    }
+    due.push_back(std::move(wait.waiter));
+    return true;
+  });
+  firstDeadline_ = first;
+  return due;
 }
 
 void MetadataDriver::expireWaiters(TimePoint now) {
@@ -355,12 +384,10 @@ void MetadataDriver::expireWaiters(TimePoint now) {
   Error cause;
   {
     MutexLock lock(mutex_);
+    // Each new waiter causes a run(), and thousands of topics may have one.
+    if (now < firstDeadline_) return;
     cause = lastFailure_;
-    std::erase_if(waiters_, [&](PendingWait& wait) {
-      if (wait.deadline > now) return false;
-      late.push_back(std::move(wait.waiter));
-      return true;
-    });
+    late = takeWaiters([now](const PendingWait& wait) { return wait.deadline <= now; });
   }
 
   if (late.empty()) return;
@@ -376,6 +403,7 @@ void MetadataDriver::failWaiters(const Error& error) {
   {
     MutexLock lock(mutex_);
     waiters.swap(waiters_);
+    firstDeadline_ = TimePoint::max();
   }
   for (PendingWait& wait : waiters) wait.waiter(fail(error));
 }

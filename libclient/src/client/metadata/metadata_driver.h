@@ -52,9 +52,14 @@ class MetadataDriver final : public Metadata {
   void onResponse(Result<protocol::MetadataResponse> response);
   void applyUpdate();
   void reportTopics(const ClusterSnapshot& cluster);
+  /// Returns the text of the topic's permanent error, if it has one that matters.
+  [[nodiscard]] std::string reportTopic(const TopicMetadata& topic, TimePoint idleSince, TimePoint now);
   void reportLeaders(const Snapshot& cluster);
   void publish();
   void serveWaiters();
+  /// Removes and returns the waiters for which `isDue` returns true.
+  [[nodiscard]] std::vector<Waiter> takeWaiters(const std::function<bool(const PendingWait&)>& isDue)
+      KLAMM_REQUIRES(mutex_);
   void expireWaiters(TimePoint now);
   void failWaiters(const Error& error);
 
@@ -67,6 +72,7 @@ class MetadataDriver final : public Metadata {
   mutable Mutex mutex_;
   MetadataCore core_ KLAMM_GUARDED_BY(mutex_);
   std::vector<PendingWait> waiters_ KLAMM_GUARDED_BY(mutex_);
+  TimePoint firstDeadline_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();  ///< no waiter has an earlier one
   std::map<std::uint64_t, std::shared_ptr<Listener>> listeners_ KLAMM_GUARDED_BY(mutex_);
   std::uint64_t lastListener_ KLAMM_GUARDED_BY(mutex_) = 0;
   bool isRunScheduled_ KLAMM_GUARDED_BY(mutex_) = false;
@@ -76,6 +82,7 @@ class MetadataDriver final : public Metadata {
   std::atomic<std::int16_t> requestVersion_ = 0;  ///< of the last Metadata request
 
   TimePoint topicsReportedAt_ = {};
+  ClusterSnapshot::TopicMap lastTopics_;  ///< those of that time; loop thread only
   StallLog updates_{log_, {.activity = "update"}};
   StallLog topics_{log_, {.activity = "find topic", .advice = "check the name, or create the topic"}};
   Snapshot logged_;                              ///< the last one whose leaders were logged; loop thread only

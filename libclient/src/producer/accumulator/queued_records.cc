@@ -42,6 +42,7 @@ Status QueuedRecords::push(Topic& topic, const detail::BytesRecord& record, Send
   Queues added;  // allocates in advance, so that nothing can throw once the record is outstanding
   Queue& own = added[topic.name];
   own.topic = &topic;
+  std::set<std::string_view> activated{topic.name};
   QueuedRecord& queued = own.records.emplace_back();
 
   // Refuse the record if the producer is closed or the transaction has ended, or if it has no room and cannot wait.
@@ -70,6 +71,7 @@ Status QueuedRecords::push(Topic& topic, const detail::BytesRecord& record, Send
     at->second.records.splice(at->second.records.end(), own.records);
   else
     queues_.merge(added);
+  active_.merge(activated);
   return {};
 }
 
@@ -132,17 +134,38 @@ void QueuedRecords::visit(Topic& topic, const std::function<VisitAction(QueuedRe
     if (at == records->end()) topic.partitionsNeededByQueued = neededBySkipped;
     // Leave newer records to the next visit. A callback that always sends again would otherwise never let this one end.
     isOver = action == VisitAction::Stop || at == records->end() || at->number > last;
-    if (records->empty()) queues_.erase(topic.name);
+    if (records->empty()) {
+      queues_.erase(topic.name);
+      active_.erase(topic.name);
+    }
     if (!gone.empty()) outstanding_.end(gone.front().generation);
     KLAMM_CHECK(!queues_.empty() || (empty() && bytes() == 0));
   }
   visited_.notifyAll();
 }
 
-Topic* QueuedRecords::nextTopic(const Topic* previous) const {
+Topic* QueuedRecords::nextTopic(const Topic* previous, Scope scope) const {
+  const auto nextIn = [previous](const auto& sorted) {
+    return previous == nullptr ? sorted.begin() : sorted.upper_bound(previous->name);
+  };
   const MutexLock lock(mutex_);
-  const auto next = previous == nullptr ? queues_.begin() : queues_.upper_bound(previous->name);
+  if (scope == Scope::Active) {
+    const auto name = nextIn(active_);
+    return name == active_.end() ? nullptr : queues_.at(*name).topic;
+  }
+  const auto next = nextIn(queues_);
   return next == queues_.end() ? nullptr : next->second.topic;
+}
+
+void QueuedRecords::park(const Topic& topic) {
+  // Decide under the lock, because push() may be adding a record for a partition that exists.
+  const MutexLock lock(mutex_);
+  if (!topic.queuedRecordsGoFirst(topic.currentPartitionCount())) active_.erase(topic.name);
+}
+
+void QueuedRecords::activate(const Topic& topic) {
+  const MutexLock lock(mutex_);
+  if (queues_.contains(topic.name)) active_.insert(topic.name);
 }
 
 bool QueuedRecords::awaitTurn(const Topic& topic, TimePoint deadline, const detail::Interruptible* caller) {

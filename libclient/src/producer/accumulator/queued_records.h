@@ -10,6 +10,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -73,8 +74,12 @@ class QueuedRecords {
   void visit(Topic& topic, const std::function<VisitAction(QueuedRecord&)>& visitor) KLAMM_EXCLUDES(mutex_);
   /// Gives a record's memory back before its removal.
   void releaseRoom(QueuedRecord& record) noexcept;
+  enum class Scope : bool { Active, All };
   /// Iterates over the topics that have records. Null is the start and the end.
-  [[nodiscard]] Topic* nextTopic(const Topic* previous) const KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] Topic* nextTopic(const Topic* previous, Scope scope) const KLAMM_EXCLUDES(mutex_);
+  /// Takes the topic out of Scope::Active if all its records lack metadata, until push() or activate().
+  void park(const Topic& topic) KLAMM_EXCLUDES(mutex_);
+  void activate(const Topic& topic) KLAMM_EXCLUDES(mutex_);
   /// Blocks until the records that hold the topic back now have left. Returns false on timeout.
   [[nodiscard]] bool awaitTurn(const Topic& topic, TimePoint deadline, const detail::Interruptible* caller)
       KLAMM_EXCLUDES(mutex_);
@@ -103,7 +108,8 @@ class QueuedRecords {
   std::function<void()> onPush_;
   mutable Mutex mutex_;
   CondVar visited_;
-  Queues queues_ KLAMM_GUARDED_BY(mutex_);  ///< none is empty
+  Queues queues_ KLAMM_GUARDED_BY(mutex_);                      ///< none is empty
+  std::set<std::string_view> active_ KLAMM_GUARDED_BY(mutex_);  ///< the queues that are not parked
   std::atomic<std::uint64_t> pushed_ = 0;
   std::atomic<std::uint64_t> removed_ = 0;
   std::atomic<std::size_t> bytes_ = 0;

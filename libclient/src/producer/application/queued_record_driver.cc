@@ -7,7 +7,7 @@
 // - A record that waits for metadata holds up no other topic, and no partition that exists.
 // - Each record leaves its queue in a batch or with a failed callback. It waits for up to max.block.ms.
 // - A record that fails also fails its transaction.
-// - Each topic has at most one lookup pending.
+// - Each topic has at most one lookup pending. Only such a topic is *parked*, so that appendAll() skips it.
 
 #include "producer/application/queued_record_driver.h"
 
@@ -21,6 +21,7 @@
 namespace klamm::producer {
 namespace {
 
+using Scope = QueuedRecords::Scope;
 using VisitAction = QueuedRecords::VisitAction;
 
 /// How often a queued record checks for memory, because the socket may release a batch's memory after its response.
@@ -50,7 +51,10 @@ void QueuedRecordDriver::appendAll() {
   QueuedRecords& queued = accumulator_.queued();
   const std::uint64_t removed = queued.removed();
   bool needsMemory = false;
-  for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic)) {
+  // This runs after each push and each response, and thousands of topics may be parked. They matter only if the
+  // transaction drops its records.
+  const Scope scope = transactions_ != nullptr && transactions_->dropError() ? Scope::All : Scope::Active;
+  for (Topic* topic = queued.nextTopic(nullptr, scope); topic != nullptr; topic = queued.nextTopic(topic, scope)) {
     const bool hasMemory = appendTopic(*topic);
     if (!hasMemory) needsMemory = true;
   }
@@ -79,7 +83,10 @@ bool QueuedRecordDriver::appendTopic(Topic& topic) {
 
   // If no queued record has a known partition, there is nothing to do until the pending lookup ends.
   const std::size_t partitions = topic.currentPartitionCount();
-  if (topic.awaitsMetadata && !topic.queuedRecordsGoFirst(partitions)) return true;
+  if (topic.awaitsMetadata && !topic.queuedRecordsGoFirst(partitions)) {
+    accumulator_.queued().park(topic);
+    return true;
+  }
 
   const QueuedRecord* lacksMetadata = nullptr;
   bool hasMemory = true;
@@ -103,8 +110,10 @@ bool QueuedRecordDriver::appendRecord(QueuedRecord& queued) {
   if (!queued.reservation || queued.reservation->isGranted()) {
     Error error;
     try {
-      const auto appended =
-          appender_.append(queued.record, queued.callback, /*transaction=*/0, /*mayBlock=*/false, &queued);
+      auto appended = appender_.append(queued.record, queued.callback, /*transaction=*/0, /*mayBlock=*/false, &queued);
+      // A partition's only batch waits for the drive at the end of appendAll(). Each drive visits all waiting batches,
+      // so one for each of many topics would take quadratic time.
+      if (appended && appended->newBatch && appended->queue->length == 1) appended->readyNow = false;
       // A new batch needs the linger timer, and a ready one needs the sender.
       if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended);
       if (appended) return true;
@@ -148,6 +157,7 @@ void QueuedRecordDriver::lookUp(Topic& topic, const QueuedRecord& first) {
   topic.awaitsMetadata = true;
   const auto done = [this, &topic, deadline = first.deadline](const Result<client::Snapshot>& next) {
     topic.awaitsMetadata = false;
+    accumulator_.queued().activate(topic);
     // Look again after an update. Also keep the records after a refused handshake or login, which may be temporary. But
     // if the cluster has never responded, the configuration is probably wrong, so report it at once.
     if (next || (client::isAuthenticationFailure(next.error()) && client_.metadata().version() != 0)) {
@@ -189,7 +199,8 @@ void QueuedRecordDriver::failQueued(QueuedRecord& queued, const Error& error) {
 
 void QueuedRecordDriver::dropAll(const Error& error) {
   QueuedRecords& queued = accumulator_.queued();
-  for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic))
+  for (Topic* topic = queued.nextTopic(nullptr, Scope::All); topic != nullptr;
+       topic = queued.nextTopic(topic, Scope::All))
     dropTopic(*topic, error);
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/format.h"
 #include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 
 namespace klamm::producer {
 namespace {
@@ -75,8 +76,10 @@ Result<Topic*> TopicLookup::findTopic(std::string_view name, std::int32_t partit
   // The topic exists, but lacks the record's partition. Nothing else would log why send() is blocking.
   if (known != nullptr && error == ErrorCode::None && partition >= 0)
     stalls_.fail(client::StallLog::Subject(name, partition), ErrorCode::UnknownTopicOrPartition, clock_.now());
-  // touch() requests an update only for a new topic. A known one would wait for metadata.max.age.ms.
-  if (known != nullptr) client_.metadata().requestUpdate("a record's topic or partition is unknown");
+  // touch() requests an update only for a new topic. A known one would wait for metadata.max.age.ms, unless it has a
+  // transient error. The metadata then retries by itself, and need not request all other topics for that.
+  if (known != nullptr && !client::isRetriableFailure(protocol::ApiKey::Metadata, error))
+    client_.metadata().requestUpdate("a record's topic or partition is unknown");
   return nullptr;
 }
 

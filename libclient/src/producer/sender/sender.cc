@@ -72,10 +72,9 @@ Error transportError(const Error& error) {
 /// Returns null unless the snapshot has the topic's partitions.
 std::shared_ptr<const client::TopicMetadata> withPartitions(const client::ClusterSnapshot& snapshot,
                                                             std::string_view topic) {
-  const auto at = snapshot.topics.find(topic);
-  if (at == snapshot.topics.end() || at->second->error != ErrorCode::None || at->second->partitions.empty())
-    return nullptr;
-  return at->second;
+  const auto* known = snapshot.topics.get(topic);
+  if (known == nullptr || (*known)->error != ErrorCode::None || (*known)->partitions.empty()) return nullptr;
+  return *known;
 }
 
 /// Finds a request's batches by partition. A request may have thousands, and the response may list them in any order.
@@ -1012,27 +1011,38 @@ void Sender::onMetadata(const client::ClusterSnapshot& snapshot, SenderActions& 
   if (Simulation::current() != nullptr) checkIdleQueues();
   followCluster(snapshot.clusterId);
 
-  for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
-    const client::TopicMetadata* known = snapshot.topic(topic->name);
-    // The metadata drops a topic that has needed no new batch for metadata.max.idle.ms. If it still has batches, ask
-    // for it again. If the snapshot lacks the partitions of any other topic, its new records must wait, unless send()
-    // has already applied a newer snapshot. After a retriable error, such as an unknown topic, the queued batches wait
-    // too, instead of using up their retries at the former leaders.
-    if (known == nullptr && topic->hasBatches())
-      actions.topicsInUse.insert(topic);
-    else if (snapshot.version >= topic->metadataVersion && withPartitions(snapshot, topic->name) == nullptr)
-      topic->withdraw(snapshot.version, /*forgetsLeaders=*/known != nullptr && isRetriable(known->error));
-    if (!applyTopic(*topic, snapshot)) continue;
-
-    // A retry for a new leader needs no backoff (KIP-951). Retries are at the front of their queue. Every queue is also
-    // marked as changed, so that a missed mark cannot stall it permanently.
-    for (const auto& queue : topic->queues) {
-      const SpinGuard guard(queue->lock);
-      for (auto at = queue->batches.begin(); at != queue->batches.end() && (*at)->inRetry(); ++at) {
-        if (hasNewerLeader(**at)) (*at)->retryAt = clock_.now();
-      }
-      accumulator_.markChanged(*queue);
+  if (snapshot.isPartial) {
+    // Each new topic causes such an update, so visiting all topics would take quadratic time.
+    for (const std::string& name : snapshot.topics.differences(lastTopics_)) {
+      if (Topic* topic = accumulator_.topics().find(name)) updateTopic(*topic, snapshot, actions);
     }
+  } else {
+    for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older)
+      updateTopic(*topic, snapshot, actions);
+  }
+  lastTopics_ = snapshot.topics;
+}
+
+void Sender::updateTopic(Topic& topic, const client::ClusterSnapshot& snapshot, SenderActions& actions) {
+  const client::TopicMetadata* known = snapshot.topic(topic.name);
+  // The metadata drops a topic that has needed no new batch for metadata.max.idle.ms. If it still has batches, ask
+  // for it again. If the snapshot lacks the partitions of any other topic, its new records must wait, unless send()
+  // has already applied a newer snapshot. After a retriable error, such as an unknown topic, the queued batches wait
+  // too, instead of using up their retries at the former leaders.
+  if (known == nullptr && topic.hasBatches())
+    actions.topicsInUse.insert(&topic);
+  else if (snapshot.version >= topic.metadataVersion && withPartitions(snapshot, topic.name) == nullptr)
+    topic.withdraw(snapshot.version, /*forgetsLeaders=*/known != nullptr && isRetriable(known->error));
+  if (!applyTopic(topic, snapshot)) return;
+
+  // A retry for a new leader needs no backoff (KIP-951). Retries are at the front of their queue. Every queue is also
+  // marked as changed, so that a missed mark cannot stall it permanently.
+  for (const auto& queue : topic.queues) {
+    const SpinGuard guard(queue->lock);
+    for (auto at = queue->batches.begin(); at != queue->batches.end() && (*at)->inRetry(); ++at) {
+      if (hasNewerLeader(**at)) (*at)->retryAt = clock_.now();
+    }
+    accumulator_.markChanged(*queue);
   }
 }
 

@@ -129,6 +129,7 @@ class Sender {
   void followCluster(const std::string& clusterId);
 
   // These turn responses and timeouts into batch results.
+  void updateTopic(Topic& topic, const client::ClusterSnapshot& snapshot, SenderActions& actions);
   [[nodiscard]] std::set<client::NodeId> nearNodes(const client::ClusterSnapshot& snapshot) const;
   void endRequest(const DrainedRequest& request);
   void retryUnsent(SenderActions& actions);
@@ -171,7 +172,8 @@ class Sender {
   BatchSplitter splitter_;
   SendPermit permit_;
   SendMetrics metrics_{settings_.metricsWindow};
-  std::string clusterId_;  ///< empty until a broker has reported one
+  std::string clusterId_;                         ///< empty until a broker has reported one
+  client::ClusterSnapshot::TopicMap lastTopics_;  ///< of the last onMetadata()
   bool awaitsProducerId_ = false;
   Error idFailure_;  ///< the last InitProducerId error; cleared on success
   std::int32_t idAttempts_ = 0;
