@@ -164,6 +164,20 @@ TEST_F(MetadataCoreTest, ATopicThatIsBeingCreatedIsRetriedAlone) {
   EXPECT_GT(core_.nextAttempt(), now_ + std::chrono::minutes(1));
 }
 
+TEST_F(MetadataCoreTest, AfterAFullResponseOnlyAConsumersTopicCausesAFullRetry) {
+  MetadataResponse response = failedTopic("typo", ErrorCode::UnknownTopicOrPartition);
+  addTopic(response, "a", kIdA, {{1, 0}});
+  for (const char* topic : {"a", "typo"}) core_.touch(topic, now_);
+  know(response);
+  now_ = core_.nextAttempt();
+  EXPECT_EQ(namesIn(*poll()), Names{"typo"});
+
+  core_.setTopics({"typo"});
+  respond(failedTopic("typo", ErrorCode::UnknownTopicOrPartition));
+  now_ = core_.nextAttempt();
+  EXPECT_EQ(namesIn(*poll()), (Names{"a", "typo"}));
+}
+
 TEST_F(MetadataCoreTest, NewTopicsNeitherCarryNorPostponeAPendingUpdate) {
   core_.touch("a", now_);
   know(withTopic("a", kIdA));
@@ -263,6 +277,7 @@ TEST_F(MetadataCoreTest, ResponseResetsFailureCount) {
 }
 
 TEST_F(MetadataCoreTest, OnlyTransientTopicErrorsAreRetried) {
+  const TimePoint refresh = now_ + settings_.metadataMaxAge;  // the retry is partial, and does not postpone it
   core_.touch("t", now_);
   ASSERT_TRUE(poll());
   respond(failedTopic("t", ErrorCode::UnknownTopicOrPartition));
@@ -271,7 +286,7 @@ TEST_F(MetadataCoreTest, OnlyTransientTopicErrorsAreRetried) {
   now_ = core_.nextAttempt();
   ASSERT_TRUE(poll());
   respond(failedTopic("t", ErrorCode::TopicAuthorizationFailed));
-  EXPECT_EQ(core_.nextAttempt(), now_ + settings_.metadataMaxAge);
+  EXPECT_EQ(core_.nextAttempt(), refresh);
 }
 
 TEST_F(MetadataCoreTest, AsksAgainAboutADeniedTopicOfAConsumer) {

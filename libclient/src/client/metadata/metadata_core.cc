@@ -3,9 +3,9 @@
 //
 // A topic is *in use* if a producer has touched it recently (touched_), or if a consumer has set it (topics_). A
 // consumer with a pattern needs all topics (allTopics_), and then sets those that match.
-// A *full* request names every topic in use. A *partial* one names only a producer's new topics (KIP-526), and is
-// repeated for those with a transient error, such as a topic that is being created. The cost of a partial request and
-// of its response does not depend on the number of other topics.
+// A *full* request names every topic in use. A *partial* one names only a producer's new topics (KIP-526), and those
+// of its topics that had a transient error, such as one that is being created. The cost of a partial request and of its
+// response does not depend on the number of other topics.
 // A *repeat* is a response that changes no leader. The back-off grows with each failure or repeat in a row (KIP-580).
 //
 // Invariants:
@@ -359,7 +359,9 @@ void MetadataCore::planNextRequest(Findings findings, TimePoint now, Random& ran
   // A partial response must not postpone the refresh, or a steady supply of new topics would prevent it.
   if (!isPartial_) staleAt_ = now + (findings.isConsumerDenied ? std::min(maxAge_, kDeniedMaxAge) : maxAge_);
   // Without a retry, a topic that is being created or has no leader would stay unusable until the next refresh.
-  if (isPartial_)
+  // A producer's topics are retried alone, or one mistyped name would cause several full requests a second.
+  const auto isProducers = [this](const std::string& name) { return touched_.find(name) && !topics_.contains(name); };
+  if (std::ranges::all_of(findings.failed, isProducers) && !allTopics_)
     failedTopics_.merge(findings.failed);
   else if (!findings.failed.empty())
     requestRetry();

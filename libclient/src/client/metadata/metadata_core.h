@@ -106,7 +106,7 @@ class MetadataCore {
 
   TouchedTopics touched_;
   Names newTopics_;     ///< those of them that no request has named yet
-  Names failedTopics_;  ///< those that had a transient error in a partial response
+  Names failedTopics_;  ///< those that had a transient error, until a request names them
   Names unusedTopics_;  ///< the topics of the snapshot that may no longer be in use
   Names topics_;
   std::vector<Uuid> topicIds_;
