@@ -16,7 +16,7 @@ struct Row {
 
 constexpr Row kRows[] = {
     {CompressionType::None, "none", {0, 0, 0}},
-    {CompressionType::Gzip, "gzip", {1, 9, -1}},  // -1: zlib's own default, which is 6
+    {CompressionType::Gzip, "gzip", {1, 9, -1}},  // gzip.cc chooses the level for -1
     {CompressionType::Snappy, "snappy", {0, 0, 0}},
     {CompressionType::Lz4, "lz4", {1, 17, 9}},
     {CompressionType::Zstd, "zstd", {-131072, 22, 3}},

@@ -15,8 +15,8 @@ namespace klamm::compress::detail {
 namespace {
 
 constexpr CompressionType kGzip = CompressionType::Gzip;
-/// Level 4 is twice as fast as level 6, and its output is 9% larger.
-constexpr int kDefaultLevel = 4;
+/// With libdeflate, level 1 needs about half the CPU of level 4, and its output is 3 to 7% larger.
+constexpr int kDefaultLevel = 1;
 /// Deflate can reach 1032:1. Beyond this typical ratio, the buffer grows in steps.
 constexpr std::size_t kUsualGzipRatio = 12;
 constexpr std::size_t kTrailerSize = 8;   // CRC-32, length modulo 2^32, both little-endian

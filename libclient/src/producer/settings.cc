@@ -12,7 +12,9 @@
 #include <limits>
 
 #include "base/format.h"
+#include "base/platform/processor_count.h"
 #include "base/problems.h"
+#include "base/simulation.h"
 #include "base/text.h"
 #include "client/config/client_config.h"
 
@@ -168,6 +170,13 @@ compress::Compression compressionOf(const Config& config) {
   return compression;
 }
 
+std::size_t compressionThreadsOf(const Config& config) {
+  const auto threads = static_cast<std::size_t>(config.get(key::klammCompressionThreads, kProducer));
+  // A simulated run must be the same on every machine.
+  if (config.has(key::klammCompressionThreads.name) || Simulation::current() != nullptr) return threads;
+  return std::min(threads, platform::processorCount());
+}
+
 }  // namespace
 
 std::size_t ProducerSettings::maxBatchSize() const noexcept {
@@ -207,6 +216,7 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
 
   settings.acks = config.get(key::acks, kProducer);
   settings.compression = compressionOf(config);
+  settings.compressionThreads = compressionThreadsOf(config);
   settings.metricsWindow = client::metricsWindow(config, kProducer);
   settings.adaptivePartitioning = config.get(key::partitionerAdaptivePartitioningEnable, kProducer);
   settings.availabilityTimeout = config.get(key::partitionerAvailabilityTimeoutMs, kProducer);

@@ -46,6 +46,7 @@ struct ProducerSettings {
   std::optional<std::string> transactionalId = {};
   Millis transactionTimeout = std::chrono::minutes(1);
   compress::Compression compression = {};
+  std::size_t compressionThreads = 0;  ///< the most workers; producerSettings() derives the default from the machine
   bool adaptivePartitioning = true;
   std::string rack = {};  ///< client.rack if partitioner.rack.aware is set; leaders in this rack are preferred
   KeyPartitioner keyPartitioner = KeyPartitioner::Murmur2Random;

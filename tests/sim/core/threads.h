@@ -49,6 +49,7 @@ class Threads : public Simulation {
     bool waits = false;
     bool waitsForLock = false;
     bool woken = false;
+    bool runsLoop = false;
   };
   /// Arranges for resume(): at the deadline if the thread waits, and otherwise as soon as possible.
   virtual void scheduleTurn(Thread& thread);

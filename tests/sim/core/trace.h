@@ -24,6 +24,7 @@ enum class Count : std::uint8_t {
   CommittedRecords,
   TooLargeBatches,        ///< exceeded max.message.bytes
   StoredTooLargeBatches,  ///< those that another attempt stored
+  Workers,                ///< threads that a client's I/O thread has started
   Starts,
   FailedStarts,
   FailedDiskCalls,

@@ -22,6 +22,7 @@ class ThreadLoop final : public test::VirtualLoop {
 
   void run() override {
     runner_ = world_.running();
+    world_.markLoop();
     for (int tasks = 0; !stopped_;) {
       const bool ranTask = runOne() || runTimer(world_.now());
       if (!ranTask) {
@@ -65,6 +66,11 @@ World::World(std::uint64_t seed, Trace::Listener listener)
       turnRandom_(seededRandom(seed ^ 0xD1B54A32D192ED03ULL)) {
   clock_.tick = std::chrono::nanoseconds(100);
   SimulatedNetwork::install(this);
+}
+
+World::ThreadId World::start(std::function<void()> run) {
+  if (running_ != nullptr && running_->runsLoop) ++trace().report[Count::Workers];
+  return Threads::start(std::move(run));
 }
 
 std::unique_ptr<net::Loop> World::makeLoop() { return std::make_unique<ThreadLoop>(*this); }

@@ -29,10 +29,14 @@ class World final : public Scheduler, public Threads, public net::SimulatedNetwo
   using Threads::clock;
   [[nodiscard]] Random& random() noexcept override { return *libraryRandom_; }
   void mayYield() noexcept override;
+  using Threads::start;
+  [[nodiscard]] ThreadId start(std::function<void()> run) override;
   [[nodiscard]] std::unique_ptr<net::Loop> makeLoop() override;
   [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(net::Loop& loop) override;
 
   // The interface for scenarios.
+  /// Marks the running thread as a client's I/O thread.
+  void markLoop() noexcept { running_->runsLoop = true; }
   /// Yields to everything else that is runnable.
   void yield() noexcept;
   /// Suspends the clients' process, so nothing runs for this time. The calling thread resumes first.

@@ -88,6 +88,7 @@ void add(Fields& fields, const producer::ProducerSettings& producer) {
   FIELD(producer, acks);
   FIELD(producer, idempotent);
   fields["producer.codec"] = std::to_string(static_cast<int>(producer.compression.type));
+  fields["producer.compressionThreads"] = std::to_string(producer.compressionThreads);
   fields["producer.level"] = producer.compression.level ? std::to_string(*producer.compression.level) : "default";
   FIELD(producer, adaptivePartitioning);
   fields["producer.keyPartitioner"] = std::to_string(static_cast<int>(producer.keyPartitioner));
@@ -272,6 +273,7 @@ const std::vector<KeyEffect> kKeyEffects = {
     {kProducer, "compression.gzip.level", "1", {"producer.level"}, {{"compression.type", "gzip"}}},
     {kProducer, "compression.lz4.level", "1", {"producer.level"}, {{"compression.type", "lz4"}}},
     {kProducer, "compression.zstd.level", "1", {"producer.level"}, {{"compression.type", "zstd"}}},
+    {kProducer, "klamm.compression.threads", "100", {"producer.compressionThreads"}},
     {kProducer, "partitioner.adaptive.partitioning.enable", "false", {"producer.adaptivePartitioning"}},
     {kProducer, "transactional.id", "t", {"producer.transactionalId"}},
     {kProducer, "transaction.timeout.ms", "1", {"producer.transactionTimeout"}, {{"transactional.id", "t"}}},

@@ -77,10 +77,10 @@ TEST_P(Codec, EveryLevelWorks) {
     EXPECT_EQ(decompress(GetParam(), compressed(GetParam(), text, level), kAny)->text(), text) << level;
 }
 
-TEST(Gzip, DefaultsToLevel4) {
+TEST(Gzip, DefaultsToLevel1) {
   const std::string text = textOf(20000);
-  EXPECT_EQ(compressed(CompressionType::Gzip, text, -1), compressed(CompressionType::Gzip, text, 4));
-  EXPECT_NE(compressed(CompressionType::Gzip, text, -1), compressed(CompressionType::Gzip, text, 5));
+  EXPECT_EQ(compressed(CompressionType::Gzip, text, -1), compressed(CompressionType::Gzip, text, 1));
+  EXPECT_NE(compressed(CompressionType::Gzip, text, -1), compressed(CompressionType::Gzip, text, 4));
 }
 
 TEST_P(Codec, StopsAtTheLimit) {

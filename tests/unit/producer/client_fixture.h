@@ -24,8 +24,10 @@ class RespondingNetwork final : public client::NetworkClient {
 
   std::atomic<bool> hold = false;
   std::atomic<std::size_t> requests = 0;
+  std::atomic<std::size_t> submitted = 0;  ///< also counts the requests that the loop has not seen yet
 
   void submit(client::NodeId, client::Channel, std::unique_ptr<client::Call> call) override {
+    ++submitted;
     const auto held = std::make_shared<std::unique_ptr<client::Call>>(std::move(call));
     if (!loop_.post([this, held] { respond(std::move(*held)); }) && *held != nullptr) (*held)->fail(ErrorCode::Closed);
   }
@@ -94,6 +96,8 @@ class LoopClient final : public client::Client {
   [[nodiscard]] klamm::test::FakeMetadata& metadata() override { return metadata_; }
   [[nodiscard]] client::CoordinatorFinder& coordinators() override { return coordinators_; }
   void onFailure(std::function<void(const Error&)> hook) override { onFailure_ = std::move(hook); }
+  /// Sets a TLS context that must not be used.
+  void pretendTls() { settings_.tls = {std::shared_ptr<void>(), reinterpret_cast<const net::TlsContext*>(this)}; }
   void reportFailure(const Error& error) {
     loop_->post([this, error = error] {
       onFailure_(error);

@@ -9,6 +9,7 @@
 #include <array>
 #include <future>
 
+#include "base/platform/processor_count.h"
 #include "unit/producer/client_fixture.h"
 
 namespace klamm::producer {
@@ -410,6 +411,15 @@ TEST(ProducerSettings, DeliveryTimeoutMustCoverLingerAndRequestTimeout) {
 
 TEST(ProducerSettings, RejectsTransactionalIdWithoutIdempotence) {
   EXPECT_THAT(refusal({{"transactional.id", "x"}, {"acks", "1"}}), HasSubstr("transactional.id requires"));
+}
+
+TEST(ProducerSettings, LimitsCompressionThreadsToTheProcessorsUnlessTheyAreSet) {
+  EXPECT_EQ(producerSettings({}, Log())->compressionThreads, std::min<std::size_t>(8, platform::processorCount()));
+  for (const std::size_t threads : {0U, 8U, 256U}) {
+    EXPECT_EQ(
+        producerSettings(Config().set("klamm.compression.threads", std::to_string(threads)), Log())->compressionThreads,
+        threads);
+  }
 }
 
 TEST(ProducerSettings, AppliesCompressionLevel) {

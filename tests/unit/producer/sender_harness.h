@@ -58,6 +58,7 @@ class SenderHarness : public ::testing::Test {
     return s;
   }();
   klamm::test::ManualClock clock;
+  const Clock* accumulatorClock = &clock;
   klamm::test::MockNetworkClient network;
   klamm::test::FakeMetadata metadata;
   std::unique_ptr<Random> random = seededRandom(42);
@@ -71,7 +72,7 @@ class SenderHarness : public ::testing::Test {
   std::vector<std::string> warnings;
 
   void start(const std::vector<client::NodeId>& leaders = {1}) {
-    accumulator = std::make_unique<RecordAccumulator>(settings, clock, *random);
+    accumulator = std::make_unique<RecordAccumulator>(settings, *accumulatorClock, *random);
     if (settings.transactionalId) {
       transactions = std::make_unique<TransactionDriver>(*accumulator, network, coordinators, clock, *random,
                                                          [this] { sender->drive(); });

@@ -605,34 +605,6 @@ TEST_F(Sender, CompressibleBatchStopsGrowingWhenMemoryIsExhausted) {
   EXPECT_EQ(nextSentBatch().values.size(), taken);
 }
 
-TEST_F(Sender, SendingThreadCompressesABatchWhenIoThreadFallsBehind) {
-  settings.compression = {compress::CompressionType::Gzip, {}};
-  settings.batchSize = 1000;
-  settings.linger = 10s;
-  startPlain();
-  const auto compressed = [this] {
-    std::vector<bool> is;
-    const SpinGuard guard(lastAppended.queue->lock);
-    for (const auto& batch : lastAppended.queue->batches) is.push_back(batch->builder.isCompressed());
-    return is;
-  };
-  const std::string values[] = {std::string(800, 'a'), std::string(800, 'b'), std::string(800, 'c'),
-                                std::string(800, 'd')};
-  ASSERT_TRUE(append(values[0]) && append(values[1]));
-  EXPECT_FALSE(accumulator->compressFilled(*lastAppended.queue)) << "should leave the batch to the I/O thread";
-  ASSERT_TRUE(append(values[2]));
-  EXPECT_TRUE(accumulator->compressFilled(*lastAppended.queue));
-  EXPECT_EQ(compressed(), (std::vector<bool>{false, true, false}));
-  EXPECT_FALSE(accumulator->compressFilled(*lastAppended.queue)) << "only one batch is waiting now";
-  ASSERT_TRUE(append(values[3]));
-  accumulator->suspendLinger();
-  sender->drive();
-  accumulator->resumeLinger();
-  for (const std::string& value : values) EXPECT_EQ(nextSentBatch().values, Strings{value});
-  EXPECT_LT(accumulator->pool().available(), static_cast<std::int64_t>(settings.bufferMemory))
-      << "batches should count as used memory until they are answered";
-}
-
 TEST_F(Sender, AbortFailsEverythingInOrder) {
   settings.maxInFlight = 1;
   startPlain();

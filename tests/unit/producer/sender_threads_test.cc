@@ -86,7 +86,7 @@ TEST(SenderThreads, ABatchMayExpireWhileAnotherThreadEncodesIt) {
   EXPECT_EQ(callbacks, kBatches);
 }
 
-TEST(SenderThreads, ABatchMayExpireWhileTheThreadThatFilledItCompressesIt) {
+TEST(SenderThreads, ABatchMayExpireWhileItsJobCompressesIt) {
   constexpr int kThreads = 2;
   constexpr int kRecords = 60;
   ProducerSettings settings;
@@ -106,7 +106,8 @@ TEST(SenderThreads, ABatchMayExpireWhileTheThreadThatFilledItCompressesIt) {
       for (int i = 0; i < kRecords; ++i) {
         const auto appended = driven.append(value, [&callbacks](const RecordMetadata&, const Error&) { ++callbacks; });
         ASSERT_TRUE(appended);
-        driven.accumulator.compressFilled(*appended->queue);
+        BatchCompressor& compressor = driven.accumulator.compressor();
+        if (const auto job = compressor.takeJob()) static_cast<void>(compressor.run(*job));
       }
     });
   }

@@ -31,8 +31,8 @@ inline constexpr NodeId kAnyNode = std::numeric_limits<NodeId>::min();
 enum class Channel : std::uint8_t { General, Fetch, Coordinator };
 inline constexpr std::size_t kChannels = 3;
 
-/// Only connect() opens an extra channel, and its calls fail with NetworkException while it is neither open nor opening.
-/// A failed attempt is no failure of the broker, and is not reported.
+/// Only connect() opens an extra channel, and its calls fail with NetworkException while it is neither open nor
+/// opening. A failed attempt is no failure of the broker, and is not reported.
 [[nodiscard]] constexpr bool isExtra(Channel channel) noexcept {
   return static_cast<std::size_t>(channel) >= kChannels;
 }

@@ -40,31 +40,13 @@ struct BatchOrder {
   friend auto operator<=>(const BatchOrder&, const BatchOrder&) = default;
 };
 
-/// Adds one to an atomic counter until destruction or reset(). Threading: value type.
-class ScopedCount {
- public:
-  ScopedCount() noexcept = default;
-  explicit ScopedCount(std::atomic<int>& count) noexcept : count_(&count) {
-    count.fetch_add(1, std::memory_order_relaxed);
-  }
-  ScopedCount(ScopedCount&& other) noexcept : count_(std::exchange(other.count_, nullptr)) {}
-  ScopedCount& operator=(ScopedCount&& other) noexcept {
-    reset();
-    count_ = std::exchange(other.count_, nullptr);
-    return *this;
-  }
-  ~ScopedCount() { reset(); }
-  void reset() noexcept {
-    if (std::atomic<int>* count = std::exchange(count_, nullptr)) count->fetch_sub(1, std::memory_order_relaxed);
-  }
-
- private:
-  std::atomic<int>* count_ = nullptr;
-};
+/// Whether a batch has a job of the BatchCompressor. It is Over once the job has begun, or the sender has taken the
+/// batch.
+enum class JobState : std::uint8_t { None, Waiting, Over };
 
 enum class BatchState : std::uint8_t { Open, Compressing, Queued, InFlight, Recalled, Done };
 
-///     Open               -> Compressing   an application thread borrows the builder of a full batch
+///     Open, Queued       -> Compressing   its job borrows the builder
 ///     Open, Compressing  -> Queued        the batch is about to be split or is a part, or the builder is back
 ///     Open, Queued       -> InFlight      the sender drains it
 ///     InFlight           -> Recalled      an earlier batch is retried; if not yet written, this one is left out
@@ -74,7 +56,7 @@ inline constexpr auto kBatchStates = [] {
   using S = BatchState;
   return StateTable<S, 6>("Batch", {{S::Open, "Open", {S::Compressing, S::Queued, S::InFlight, S::Done}},
                                     {S::Compressing, "Compressing", {S::Queued, S::Done}},
-                                    {S::Queued, "Queued", {S::InFlight, S::Done}},
+                                    {S::Queued, "Queued", {S::Compressing, S::InFlight, S::Done}},
                                     {S::InFlight, "InFlight", {S::Recalled, S::Queued, S::Done}},
                                     {S::Recalled, "Recalled", {S::Queued, S::Done}},
                                     {S::Done, "Done", {}}});
@@ -127,7 +109,7 @@ struct Batch {
   bool mayBeTooLarge = false;         ///< it is grown, and has timed out or lost its connection repeatedly
   std::unique_ptr<Probe> probe = {};  ///< if set, attempts send only this
   bool isFoundStored = false;         ///< a probe has just shown that, so this attempt only fetches the acknowledgement
-  ScopedCount awaitsCompression = {};
+  JobState job = JobState::None;      ///< guarded by the queue's lock
   std::int32_t attempts = 0;
   std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
   std::int32_t unsentAttempts = 0;  ///< attempts that were never sent; not limited by `retries` either

@@ -15,7 +15,8 @@ namespace klamm::producer {
 ///
 ///     5 requests in flight, more batches queued --> awaitResponses() until 512 KiB are answered --> the next batch
 ///
-/// An unresponsive broker causes only one wait. After that, buffer.memory fills up as usual.
+/// An unresponsive broker causes only one wait. After that, buffer.memory fills up as usual. BatchCompressor has one
+/// too, for a thread that outpaces compression.
 /// Threading: any thread.
 class BrokerBackpressure {
  public:

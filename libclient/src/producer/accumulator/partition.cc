@@ -6,6 +6,8 @@
 
 #include "producer/accumulator/partition.h"
 
+#include <ranges>
+
 #include "producer/accumulator/topic.h"
 
 namespace klamm::producer {
@@ -19,11 +21,11 @@ void BatchQueue::updateReady(const ProducerSettings& settings) {
     // A batch that was sent before has its exact size.
     const std::size_t size = first.encoded.empty() ? first.builder.estimatedSize(ratio) : first.size;
 
-    // A retry waits for its backoff. A batch need not linger if a later one has closed it, or if it has reached
-    // batch.size. The size is tested again because the compression ratio changes.
+    // A retry waits for its backoff. A batch need not linger if a later one or its job has closed it, or if it has
+    // reached batch.size. The size is tested again because the compression ratio changes.
     if (first.inRetry())
       at = first.retryAt.time_since_epoch().count();
-    else if (batches.size() > 1 || first.isFilled || size >= settings.batchSize)
+    else if (batches.size() > 1 || first.builder.isCompressed() || first.isFilled || size >= settings.batchSize)
       at = 0;
     else
       at = (first.createdAt + settings.linger).time_since_epoch().count();
@@ -53,6 +55,17 @@ bool BatchQueue::addWaiter(std::uint64_t batchNumber) {
   if (batches.size() == 1) isAwaited.store(true);
   ++batches.back()->waiters;
   return batches.back()->waiters == 1;
+}
+
+Batch* BatchQueue::find(BatchOrder order) const noexcept {
+  if (batches.empty() || order < batches.front()->order || order > batches.back()->order) return nullptr;
+  const auto findIn = [order](auto&& range) {
+    const auto at = std::ranges::find(range, order, [](const auto& batch) { return batch->order; });
+    return at != range.end() ? at->get() : nullptr;
+  };
+  // Thousands of batches may wait for a broker that is down, so start at the nearer end.
+  const bool isNearFront = order.number - batches.front()->order.number <= batches.back()->order.number - order.number;
+  return isNearFront ? findIn(batches) : findIn(batches | std::views::reverse);
 }
 
 void BatchQueue::insertInOrder(std::unique_ptr<Batch>&& batch) {

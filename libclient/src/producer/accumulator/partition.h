@@ -72,6 +72,8 @@ struct BatchQueue {
   [[nodiscard]] bool addWaiter(std::uint64_t batchNumber) KLAMM_EXCLUDES(lock);
   /// Recomputes readyAt, length and isAwaited.
   void updateReady(const ProducerSettings& settings) KLAMM_REQUIRES(lock);
+  /// Returns null if the queue has no such batch.
+  [[nodiscard]] Batch* find(BatchOrder order) const noexcept KLAMM_REQUIRES(lock);
   /// Inserts a batch by its order, so a retry precedes newer batches. If this throws, the caller keeps the batch.
   void insertInOrder(std::unique_ptr<Batch>&& batch) KLAMM_REQUIRES(lock);
 };

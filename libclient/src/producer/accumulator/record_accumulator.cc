@@ -18,11 +18,11 @@
 
 #include <algorithm>
 #include <bit>
+#include <iterator>
 #include <string>
 
 #include "base/check.h"
 #include "base/format.h"
-#include "base/platform/pages.h"
 #include "producer/accumulator/send_future.h"
 
 namespace klamm::producer {
@@ -60,7 +60,8 @@ RecordAccumulator::RecordAccumulator(const ProducerSettings& settings, const Clo
       random_(random),
       isCompressing_(settings.compression.type != compress::CompressionType::None),
       pool_(std::make_shared<MemoryPool>(settings.bufferMemory)),
-      queued_(*pool_, outstanding_, settings.bufferMemory) {}
+      queued_(*pool_, outstanding_, settings.bufferMemory),
+      compressor_(settings, *pool_, clock) {}
 
 BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
   // The topic may have been recreated with fewer partitions since this one was chosen.
@@ -258,12 +259,10 @@ bool RecordAccumulator::write(BatchQueue& queue, Batch& batch, const detail::Byt
 
 Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory, bool hasCallback,
                                    std::optional<unsigned> transaction, const QueuedRecord* queued) {
-  // The last batch takes no more records. Unless it was compressed or sent before, it now waits for compression.
   if (!queue.batches.empty()) {
-    Batch& full = *queue.batches.back();
+    const Batch& full = *queue.batches.back();
     KLAMM_CHECK(full.order.number < queue.nextBatchNumber);
     queue.lastCallbackBytes = full.callbacks.sizeInBytes();
-    if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }
 
   auto batch = std::make_unique<Batch>(queue, std::move(memory), clock_.now());
@@ -308,70 +307,17 @@ RecordAccumulator::AppendResult RecordAccumulator::finishAppend(BatchQueue& queu
         fills || (newBatch && (queue.batches.size() > 1 || settings_.linger == Duration::zero() || skipsLinger()));
   }
 
+  // The batch before a new one takes no more records. If it is compressed while it waits, it needs less memory.
+  if (newBatch && isCompressing_ && queue.batches.size() > 1)
+    result.addedJob = compressor_.addJob(queue, **std::prev(queue.batches.end(), 2));
+
   if (sticky) noteSticky(queue.topic, queue, bytes, batch.isFilled || newBatch);
   return result;
 }
 
-bool RecordAccumulator::compressFilled(BatchQueue& queue) {
-  // Leave one waiting batch to the I/O thread. Help only when a second one is waiting.
-  if (waiting_.load(std::memory_order_relaxed) < 2) return false;
-
-  // Borrow the builder of the last batch but one, because compression is too slow to run under the lock. The sender may
-  // have taken that batch, it may be a retry, or another thread may be compressing it.
-  record::BatchBuilder builder;
-  BatchOrder order;
-  {
-    const SpinGuard guard(queue.lock);
-    if (queue.batches.size() < 2) return false;
-    Batch& batch = **std::prev(queue.batches.end(), 2);
-    if (!batch.is(BatchState::Open) || batch.builder.isCompressed()) return false;
-    batch.count = batch.builder.count();
-    batch.moveTo(BatchState::Compressing);
-    batch.awaitsCompression.reset();
-    order = batch.order;
-    builder = std::move(batch.builder);
-  }
-
-  try {  // on failure, return the batch unchanged; the I/O thread will hit and report the same error
-    static_cast<void>(compress(builder));
-  } catch (const std::bad_alloc&) {
-  }
-
-  const SpinGuard guard(queue.lock);
-  const auto at = std::find_if(queue.batches.begin(), queue.batches.end(),
-                               [order](const auto& batch) { return batch->order == order; });
-  if (at == queue.batches.end()) return false;  // it has expired, or the producer was closed
-  (*at)->builder = std::move(builder);
-  (*at)->moveTo(BatchState::Queued);
-  return true;
-}
-
-Status RecordAccumulator::compress(record::BatchBuilder& builder) {
-  record::CompressionScratch scratch;
-  const auto exchange = [&](bool isFull) {  // with the first slot that is full, or empty
-    const MutexLock lock(scratchMutex_);
-    const auto slot = std::find_if(scratch_.begin(), scratch_.end(),
-                                   [isFull](const auto& kept) { return (kept.output.capacity() != 0) == isFull; });
-    if (slot != scratch_.end()) std::swap(*slot, scratch);
-  };
-
-  // Reuse the buffers of an earlier compression. The result may exceed buffer.memory for a moment, because it replaces
-  // the batch's chunks. Waiting for memory here could deadlock.
-  exchange(/*isFull=*/true);
-  const auto source = [this](std::size_t bytes) { return pool_->overdraw(bytes); };
-  Status status = builder.compress(settings_.compression, source, scratch);
-  if (scratch.isWorthKeeping()) exchange(/*isFull=*/false);
-  return status;
-}
-
 void RecordAccumulator::freeSpares() noexcept {
   pool_->freeSpares();
-  const MutexLock lock(scratchMutex_);
-  for (record::CompressionScratch& scratch : scratch_) {
-    platform::discardPages(scratch.input.data(), scratch.input.capacity());
-    platform::discardPages(scratch.output.data(), scratch.output.capacity());
-    scratch = {};
-  }
+  compressor_.freeSpares();
 }
 
 void RecordAccumulator::noteSticky(Topic& topic, BatchQueue& queue, std::size_t bytes, bool batchEnds) {

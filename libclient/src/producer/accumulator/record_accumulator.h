@@ -1,7 +1,6 @@
 #pragma once
 // Collects records by encoding them into one open batch per partition.
 
-#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -12,6 +11,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "base/result.h"
+#include "producer/accumulator/batch_compressor.h"
 #include "producer/accumulator/memory_pool.h"
 #include "producer/accumulator/outstanding_work.h"
 #include "producer/accumulator/queued_records.h"
@@ -40,6 +40,7 @@ class RecordAccumulator {
     bool newBatch = false;  ///< a batch was opened
     bool readyNow = false;  ///< a batch can be sent without lingering
     bool grew = false;      ///< a batch that was already ready took more memory
+    bool addedJob = false;  ///< the new batch has closed one that now waits for compression
     BatchQueue* queue = nullptr;
   };
   /// Appends a record. A `partition` of -1 selects the topic's sticky partition. Moves from `callback` only on success.
@@ -67,12 +68,8 @@ class RecordAccumulator {
   [[nodiscard]] AppendResult appendToOpen(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
                                           SendCallback& callback);
 
-  /// Compresses the queue's newest full batch if the I/O thread is falling behind. Returns true if it is ready to send.
-  bool compressFilled(BatchQueue& queue);
-  /// Compresses a builder's records into pool memory. Only one thread at a time may use a builder.
-  [[nodiscard]] Status compress(record::BatchBuilder& builder);
   /// Frees the memory that is kept for later batches.
-  void freeSpares() noexcept KLAMM_EXCLUDES(scratchMutex_);
+  void freeSpares() noexcept;
 
   /// Takes the queues that became non-empty since the last call. If it throws std::bad_alloc, it has taken none.
   void takeInbox(std::vector<BatchQueue*>& into) KLAMM_EXCLUDES(inboxMutex_);
@@ -117,6 +114,7 @@ class RecordAccumulator {
   [[nodiscard]] TopicTable& topics() noexcept { return topics_; }
   [[nodiscard]] OutstandingWork& outstanding() noexcept { return outstanding_; }
   [[nodiscard]] QueuedRecords& queued() noexcept { return queued_; }
+  [[nodiscard]] BatchCompressor& compressor() noexcept { return compressor_; }
   [[nodiscard]] MemoryPool& pool() const noexcept { return *pool_; }
   [[nodiscard]] const ProducerSettings& settings() const noexcept { return settings_; }
   /// Call this after each change of a queue's batches. The sender visits a queue from then until it is empty.
@@ -165,7 +163,6 @@ class RecordAccumulator {
   const Clock& clock_;
   Random& random_;
   const bool isCompressing_;
-  std::atomic<int> waiting_ = 0;  ///< full batches waiting for compression
   TopicTable topics_;
   OutstandingWork outstanding_;
   std::shared_ptr<MemoryPool> pool_;
@@ -174,9 +171,7 @@ class RecordAccumulator {
   std::atomic<int> lingerSuspensions_ = 0;
   static constexpr unsigned kClosed = 1, kNoOpenTransaction = 2, kTransactionUnit = 4;
   std::atomic<unsigned> acceptance_ = 0;  ///< one word, so that an append checks both bits at once
-  Mutex scratchMutex_;
-  /// Shared, because any of a thousand application threads may compress now and then.
-  std::array<record::CompressionScratch, 8> scratch_ KLAMM_GUARDED_BY(scratchMutex_);
+  BatchCompressor compressor_;
   Mutex inboxMutex_;
   /// An intrusive list, so that adding a queue cannot fail. Once a record is in a batch, it must be sent.
   BatchQueue* inboxFirst_ KLAMM_GUARDED_BY(inboxMutex_) = nullptr;

@@ -82,15 +82,21 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
       sender_(
           accumulator_, client_->network(), client_->metadata(), clock, random, client_->log(),
           [this](TimePoint deadline) { alarm_.ringAt(deadline); }, transactions_.get()),
+      workers_(accumulator_.compressor(), settings_, clock, client_->log(), [this] { alarm_.ringAt(clock_.now()); }),
       waits_(client_->loop()),
       topics_(accumulator_, *client_, sender_, stalls_, closing_, clock),
-      appender_(accumulator_, *client_, topics_, sender_, alarm_, partitioner_.get(), clock),
+      appender_(accumulator_, *client_, topics_, sender_, alarm_, workers_, partitioner_.get(), clock),
       queued_(accumulator_, *client_, topics_, appender_, sender_, transactions_.get(), bufferWatch_, clock),
       refused_(accumulator_, *client_, topics_, sender_, waits_, bufferWatch_, clock) {
-  // Every event ends by driving the sender. It may have finished a flush or freed the memory that a record needs.
+  // Every event ends by driving the sender. It may have finished a flush or freed the memory that a record needs,
+  // or have left a batch to the workers.
   sender_.onDriven([this] {
     waits_.recheck();
     queued_.wakeIfQueued();
+    if (client_->loop().runsHere())
+      workers_.serve();
+    else
+      workers_.notify();
   });
   sender_.onCompleted([this] { spareTimer_.restart(); });
   accumulator_.queued().onPush([this] { queued_.wake(); });
@@ -148,7 +154,7 @@ Status NetworkProducer::checkUsable(std::string_view call) const {
   if (appended.queue == nullptr) [[unlikely]]
     return sendSlowPath(record, callback, SendMode::Block);
   if (appended.readyNow) [[unlikely]]
-    appender_.afterAppend(appended);
+    appender_.afterAppend(appended, /*mayBlock=*/true);
   return {};
 }
 
@@ -172,7 +178,7 @@ Status NetworkProducer::sendWhenRoom(const detail::BytesRecord& record, SendCall
 
 Status NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode) {
   if (const RecordAccumulator::AppendResult appended = appendToOpen(record, callback); appended.queue != nullptr) {
-    if (appended.readyNow) appender_.afterAppend(appended);
+    if (appended.readyNow) appender_.afterAppend(appended, /*mayBlock=*/false);
     return {};
   }
 
@@ -247,12 +253,12 @@ Status NetworkProducer::checkSend(const detail::BytesRecord& record) const {
 
 void NetworkProducer::afterSlowAppend(const RecordAccumulator::AppendResult& appended, bool mayBlock) {
   // A new batch needs the linger timer, and a ready one needs the sender. Any other batch is scheduled already.
-  if (appended.newBatch || appended.readyNow) appender_.afterAppend(appended);
+  if (appended.newBatch || appended.readyNow) appender_.afterAppend(appended, mayBlock);
 
   // A thread that takes more memory while a batch is ready to send may be outpacing the broker. Only send() may block.
   // `grew` means that a batch which has reached batch.size took more memory.
   const bool isFillingBatches = appended.grew || (appended.newBatch && appended.readyNow);
-  if (isFillingBatches && mayBlock) appender_.applyBackpressure(*appended.queue);
+  if (isFillingBatches && mayBlock) appender_.applyBackpressure(appended);
 }
 
 /// Returns true if a send() in a callback should queue its record instead of failing it. Only the I/O thread empties
@@ -300,7 +306,7 @@ Status NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallba
     const std::optional<Error> inTransaction = transactions_->onSendFailed(error, transaction);
     // The refused record may have counted as outstanding for a moment. A commit that saw this would wait forever,
     // because no response follows.
-    sender_.driveOrDefer();
+    appender_.driveWithoutBlocking();
     if (!inTransaction) return fail(transactions_->sendError());
     error = *inTransaction;
   }
@@ -436,7 +442,7 @@ void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr
     return;
   }
 
-  sender_.driveOrDefer();
+  appender_.driveWithoutBlocking();
   try {
     // `then` also runs at the deadline. endCall() returns a timeout if there is still no result.
     waits_.add({.condition = [this] { return transactions_->hasResult(); },
@@ -479,7 +485,7 @@ void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)>
   waits_.add({.condition = [&records, noLinger, next] { return records.hasFinished(next); },
               .deadline = deadline,
               .then = std::move(then)});
-  sender_.driveOrDefer();
+  appender_.driveWithoutBlocking();
 }
 
 void NetworkProducer::beginClose(Millis timeout) {
@@ -634,6 +640,7 @@ void NetworkProducer::end() {
 
   client_->metadata().removeListener(listener_);
   client_->close();
+  workers_.stop();
 }
 
 }  // namespace klamm::producer

@@ -20,6 +20,7 @@
 #include "producer/accumulator/send_future.h"
 #include "producer/application/alarm.h"
 #include "producer/application/buffer_watch.h"
+#include "producer/application/compression_workers.h"
 #include "producer/application/loop_waits.h"
 #include "producer/application/queued_record_driver.h"
 #include "producer/application/record_appender.h"
@@ -138,6 +139,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   Alarm alarm_;                                            ///< for the sender's tick()
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
+  CompressionWorkers workers_;
   BufferWatch bufferWatch_{client_->loop(), accumulator_.pool(), client_->log()};
   net::SpareTimer spareTimer_{client_->loop(), [this] { accumulator_.freeSpares(); }};
   client::StallLog stalls_{client_->log(), {.activity = "send to", .advice = "send() fails after max.block.ms"}};

@@ -106,7 +106,7 @@ bool QueuedRecordDriver::appendRecord(QueuedRecord& queued) {
       const auto appended =
           appender_.append(queued.record, queued.callback, /*transaction=*/0, /*mayBlock=*/false, &queued);
       // A new batch needs the linger timer, and a ready one needs the sender.
-      if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended);
+      if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended, /*mayBlock=*/false);
       if (appended) return true;
       error = appended.error();
     } catch (...) {  // from the partitioner, or for lack of memory: send() would have thrown it to its caller

@@ -3,12 +3,14 @@
 // the I/O thread for callbacks and queued records.
 //
 // The sender has no thread of its own. To *drive* it means to send the ready batches on the current thread, and its
-// *alarm* makes the I/O thread do that. Without compression, the thread that fills a batch drives (sendsOnCaller_).
+// *alarm* makes the I/O thread do that. Without compression, the thread that fills a batch drives. With TLS, it
+// does so only if its call may block.
 //
 // Invariants:
 // - The waits for metadata and for memory share one max.block.ms. The I/O thread never waits.
 // - After an append, the alarm, a response or this thread will drive the sender, so no batch is forgotten.
 // - Once a record is in a batch, its send succeeds.
+// - A call that must not block neither compresses nor encrypts. It may hold an event loop, or Python's GIL.
 
 #include "producer/application/record_appender.h"
 
@@ -40,16 +42,19 @@ std::int64_t backpressureBytes(const ProducerSettings& settings, std::size_t bro
 }  // namespace
 
 RecordAppender::RecordAppender(RecordAccumulator& accumulator, client::Client& client, TopicLookup& topics,
-                               SenderDriver& sender, Alarm& senderAlarm, Partitioner* partitioner, const Clock& clock)
+                               SenderDriver& sender, Alarm& senderAlarm, CompressionWorkers& workers,
+                               Partitioner* partitioner, const Clock& clock)
     : accumulator_(accumulator),
       settings_(accumulator.settings()),
       client_(client),
       topics_(topics),
       sender_(sender),
       senderAlarm_(senderAlarm),
+      workers_(workers),
       partitioner_(partitioner),
       clock_(clock),
-      sendsOnCaller_(settings_.compression.type == compress::CompressionType::None) {}
+      compresses_(settings_.compression.type != compress::CompressionType::None),
+      encrypts_(client.settings().tls != nullptr) {}
 
 Result<RecordAccumulator::AppendResult> RecordAppender::append(const detail::BytesRecord& record,
                                                                SendCallback& callback, unsigned transaction,
@@ -101,9 +106,10 @@ Result<std::int32_t> RecordAppender::choosePartition(const Topic& topic, const d
               formatted("the partitioner returned {}, but the partition count is {}", chosen, count));
 }
 
-[[gnu::noinline]] void RecordAppender::afterAppend(const RecordAccumulator::AppendResult& appended) noexcept {
+[[gnu::noinline]] void RecordAppender::afterAppend(const RecordAccumulator::AppendResult& appended,
+                                                   bool mayBlock) noexcept {
   try {
-    wakeSender(appended);
+    wakeSender(appended, mayBlock);
   } catch (const std::bad_alloc&) {  // the record is already queued, so send() must succeed
     sender_.deferDrive();
   }
@@ -112,7 +118,7 @@ Result<std::int32_t> RecordAppender::choosePartition(const Topic& topic, const d
 /// Runs the sender now if the batch is full or must not linger (linger.ms=0, flush, close, or a wait for memory).
 /// Otherwise sets the timer. If the broker is at its in-flight limit, its next response drives the sender instead. That
 /// does not apply to a partition whose leader has moved.
-void RecordAppender::wakeSender(const RecordAccumulator::AppendResult& appended) {
+void RecordAppender::wakeSender(const RecordAccumulator::AppendResult& appended, bool mayBlock) {
   // Keep the topic in the metadata, which forgets it after metadata.max.idle.ms. Once for each batch is enough.
   if (appended.newBatch) topics_.touch(appended.queue->topic);
   if (!appended.readyNow) {
@@ -120,29 +126,39 @@ void RecordAppender::wakeSender(const RecordAccumulator::AppendResult& appended)
     return;
   }
 
-  if (sendsOnCaller_) {
-    if (!appended.queue->awaitsResponse()) sender_.drive();
+  if (appended.addedJob) workers_.notify();
+  if (appended.queue->awaitsResponse()) return;
+  if (sendsOnCaller(mayBlock))
+    sender_.drive();
+  else
+    senderAlarm_.ringAt(clock_.now());
+}
+
+void RecordAppender::driveWithoutBlocking() noexcept {
+  try {
+    if (sendsOnCaller(/*mayBlock=*/false))
+      sender_.drive();
+    else
+      senderAlarm_.ringAt(clock_.now());
+  } catch (const std::bad_alloc&) {
+    sender_.deferDrive();
+  }
+}
+
+void RecordAppender::applyBackpressure(const RecordAccumulator::AppendResult& appended) {
+  // The wait must not exceed max.block.ms, and the I/O thread would wait for progress that only it can make.
+  if (settings_.maxBlock < BrokerBackpressure::kMaxWait || client_.loop().runsHere()) return;
+
+  if (compresses_) {
+    // Only a thread that closes a batch waits. The open ones should grow while the workers are busy.
+    BrokerBackpressure& backlog = accumulator_.compressor().backpressure();
+    if (appended.addedJob && backlog.isFull()) static_cast<void>(backlog.awaitResponses());
     return;
   }
 
-  // The I/O thread compresses. Application threads help when it falls behind.
-  if (!appended.queue->awaitsResponse()) senderAlarm_.ringAt(clock_.now());
-  // Only a new batch closes the one before it, which can then be compressed.
-  if (!appended.newBatch) return;
-  const bool isReady = accumulator_.compressFilled(*appended.queue);
-  // The sender cannot take a batch while this thread compresses it, so wake it again.
-  if (isReady && !appended.queue->awaitsResponse()) senderAlarm_.ringAt(clock_.now());
-}
-
-void RecordAppender::applyBackpressure(const BatchQueue& queue) {
-  if (!sendsOnCaller_) return;
-
-  // Wait only for a broker that is known and at its in-flight limit. The wait must not exceed max.block.ms, and the I/O
-  // thread would wait for responses that only it can read.
-  BrokerBackpressure* const backpressure = queue.hints.broker.load();
-  if (backpressure == nullptr || !backpressure->isFull() || settings_.maxBlock < BrokerBackpressure::kMaxWait ||
-      client_.loop().runsHere())
-    return;
+  // Wait only for a broker that is known and at its in-flight limit.
+  BrokerBackpressure* const backpressure = appended.queue->hints.broker.load();
+  if (backpressure == nullptr || !backpressure->isFull()) return;
 
   // A short burst is buffered without a wait.
   const auto used = static_cast<std::int64_t>(settings_.bufferMemory) - accumulator_.pool().available();

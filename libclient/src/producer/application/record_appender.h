@@ -7,6 +7,7 @@
 
 #include "base/murmur2.h"
 #include "producer/application/alarm.h"
+#include "producer/application/compression_workers.h"
 #include "producer/application/topic_lookup.h"
 
 namespace klamm::producer {
@@ -23,7 +24,7 @@ namespace klamm::producer {
 class RecordAppender {
  public:
   RecordAppender(RecordAccumulator& accumulator, client::Client& client, TopicLookup& topics, SenderDriver& sender,
-                 Alarm& senderAlarm, Partitioner* partitioner, const Clock& clock);
+                 Alarm& senderAlarm, CompressionWorkers& workers, Partitioner* partitioner, const Clock& clock);
 
   /// See RecordAccumulator::append(). Unless it `mayBlock`, fails with WouldBlock instead of waiting.
   [[nodiscard]] Result<RecordAccumulator::AppendResult> append(const detail::BytesRecord& record,
@@ -31,9 +32,12 @@ class RecordAppender {
                                                                bool mayBlock, const QueuedRecord* queued = nullptr);
   [[nodiscard]] Status checkSize(const detail::BytesRecord& record) const;
   /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
-  void afterAppend(const RecordAccumulator::AppendResult& appended) noexcept;
-  /// Blocks briefly if batches fill faster than their broker accepts them.
-  void applyBackpressure(const BatchQueue& queue);
+  void afterAppend(const RecordAccumulator::AppendResult& appended, bool mayBlock) noexcept;
+  /// Drives the sender for a call that must not block. Leaves that to the I/O thread if it would compress or encrypt.
+  void driveWithoutBlocking() noexcept;
+  /// Blocks briefly if batches fill faster than they are compressed or, without compression, than their broker accepts
+  /// them.
+  void applyBackpressure(const RecordAccumulator::AppendResult& appended);
 
   /// Counts a record that has failed before it was in a batch, and calls its callback.
   void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
@@ -43,7 +47,9 @@ class RecordAppender {
  private:
   [[nodiscard]] bool isSmall(const detail::BytesRecord& record) const noexcept;
   [[nodiscard]] Result<std::int32_t> choosePartition(const Topic& topic, const detail::BytesRecord& record) const;
-  void wakeSender(const RecordAccumulator::AppendResult& appended);
+  void wakeSender(const RecordAccumulator::AppendResult& appended, bool mayBlock);
+  /// Returns true if the thread that has filled a batch also sends it.
+  [[nodiscard]] bool sendsOnCaller(bool mayBlock) const noexcept { return !compresses_ && (mayBlock || !encrypts_); }
 
   RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
@@ -51,9 +57,11 @@ class RecordAppender {
   TopicLookup& topics_;
   SenderDriver& sender_;
   Alarm& senderAlarm_;
+  CompressionWorkers& workers_;
   Partitioner* const partitioner_;  ///< null for the built-in one
   const Clock& clock_;
-  const bool sendsOnCaller_;                        ///< the thread that fills a batch also sends it
+  const bool compresses_;
+  const bool encrypts_;
   std::atomic<std::uint64_t> unbatchedErrors_ = 0;  ///< records that failed before they were in a batch
 };
 

@@ -32,11 +32,11 @@ Status encodeBatch(Batch& batch, RecordAccumulator& accumulator) {
 
   const bool isRenumbered = batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence;
   if (batch.encoded.empty()) {
-    // The thread that filled the batch may have compressed it already, if the sender was behind.
+    // The batch's job may have compressed it already.
     Topic& topic = batch.queue.topic;
     const bool compresses = settings.compression.type != compress::CompressionType::None;
-    batch.awaitsCompression.reset();
-    if (compresses && !batch.builder.isCompressed() && batch.count > 0) KLAMM_TRY(accumulator.compress(batch.builder));
+    if (compresses && !batch.builder.isCompressed() && batch.count > 0)
+      KLAMM_TRY(accumulator.compressor().compress(batch.builder));
 
     // Closing the batch updates the estimate by which send() decides when a batch is full. After a split, that estimate
     // starts over, because it may have been too optimistic.

@@ -509,7 +509,9 @@ bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& ca
       // An encoded batch is being sent again, and has its exact size already.
       if (first->encoded.empty()) splitter_.summarize(*first);
       if (!maySplit || !splitter_.needsSplit(*first, *request.node)) {
+        if (accumulator_.compressor().leavesToWorkers(queue, *first, now)) return true;  // they will drive again
         if (!capacity.take(*first)) return false;
+        first->job = JobState::Over;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
         request.waiters += first->waiters;
@@ -522,7 +524,8 @@ bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& ca
         break;
       }
 
-      // The split runs without the queue's lock, so send() must no longer append to this batch.
+      // The split runs without the queue's lock, so neither send() nor a job may touch this batch.
+      first->job = JobState::Over;
       if (first->is(BatchState::Open)) first->moveTo(BatchState::Queued);
     }
     splitter_.splitFirst(queue, *first, *request.node);

@@ -1,6 +1,7 @@
 #include "sim/clients/workload/apps.h"
 
 #include <initializer_list>
+#include <iterator>
 
 namespace klamm::sim {
 namespace {
@@ -39,6 +40,8 @@ void configureWriter(Draw& draw, App& app) {
   choose(draw, app, "metadata.max.idle.ms", {"5000", "9223372036854775807", "300000", "300000"});
   // Not lz4: its output depends on what it compressed earlier.
   choose(draw, app, "compression.type", {"snappy", "zstd", "none", "none", "none", "none"});
+  constexpr const char* kThreads[] = {"0", "1", "2", "4", ""};
+  app.config["klamm.compression.threads"] = {kThreads[(app.seed >> 32) % std::size(kThreads)], ""};
   // Without responses, only a full buffer shows that a broker does not read. These writers send too little for a real
   // one.
   if (app.hasSmallSendBuffer()) app.config["send.buffer.bytes"] = {"2048", "2048"};
