@@ -31,10 +31,10 @@ class CompressionWorkers : public ClientTest {
   void SetUp() override {
     if (!std::filesystem::exists("/proc/self/task")) GTEST_SKIP() << "needs /proc to count threads";
     const auto random = seededRandom(1);
-    for (char& letter : text_) letter = static_cast<char>('a' + random->below(4));
+    for (char& letter : text_) letter = static_cast<char>('a' + random->below(12));
   }
   [[nodiscard]] static Config producerConfig(const char* codec) {
-    // The highest levels make compression the bottleneck, even beside a slow broker.
+    // High levels make compression the bottleneck, even beside a slow broker.
     return config({{"compression.type", codec}, {"compression.gzip.level", "9"}, {"compression.zstd.level", "9"}})
         .set("klamm.compression.threads", kMaxWorkers);
   }
@@ -88,8 +88,9 @@ TEST_P(WorkersWithEveryCodec, KeepTheOrderAndContentOfEachPartition) {
   partitions = std::get<1>(GetParam());
   topic = makeTopic("workers", partitions);
   TextProducer producer(producerConfig(std::get<0>(GetParam())));
-  // snappy may be too fast to need a worker, above all if a sanitizer slows down all other code.
-  const bool isFast = std::string_view(std::get<0>(GetParam())) == "snappy";
+  // snappy and lz4 may be too fast to need a worker, above all if a sanitizer slows down all other code.
+  const std::string_view codec = std::get<0>(GetParam());
+  const bool isFast = codec == "snappy" || codec == "lz4";
   EXPECT_TRUE(sendUntilAWorkerStarts(producer, isFast ? 5000 : 50'000) || isFast);
   sendMore(producer, 1000);
   producer.flush();

@@ -85,6 +85,24 @@ TEST_F(CompressionJobs, ACompressedBatchDoesNotLinger) {
   EXPECT_EQ(nextSentBatch().values, Strings{"a"});
 }
 
+TEST_F(CompressionJobs, LingeringBatchesStillShareARequest) {
+  settings.linger = 5ms;
+  start({1, 1});
+  send("a", 0);
+  clock.advance(4ms);
+  send("b", 1);
+  clock.advance(1ms);
+  const TimePoint now = clock.now();
+  makeHeavy(compressor(), clock);
+  clock.advance(now - clock.now());
+  sender->drive();
+  ASSERT_EQ(runJobs(), 2);
+  sender->drive();
+  auto request = takeProduceRequest();
+  EXPECT_EQ(batchesOf(request).size(), 2U);
+  respondWithSuccess(std::move(request));
+}
+
 TEST_F(CompressionJobs, TheSenderCompressesAgainWhenTheLoadHasEnded) {
   startHeavy();
   advance(CompressionLoad::kMaxBalance);
@@ -143,6 +161,24 @@ TEST_F(CompressionJobs, ABatchThatIsSplitLosesItsJob) {
     EXPECT_LE(runJobs(), 1) << "the first part has the order of the original, and must be compressed only once";
   }
   EXPECT_EQ(results.size(), kRecords);
+}
+
+TEST_F(CompressionJobs, ACompressedBatchIsNotSplitIfItsRealSizeFitsTheLink) {
+  settings.adaptsBatchSize = true;
+  startHeavy();
+  std::string noise(5000, 'x');
+  for (char& c : noise) c = static_cast<char>(random->next());
+  send(noise);
+  ASSERT_EQ(runJobs(), 1);
+  sender->drive();
+  respondWithSuccess(takeProduceRequest());  // the link may now carry 20 kB
+  accumulator->topics().find("t")->limit.onAccepted(1'000'000, clock.now());
+  constexpr std::size_t kRecords = 500;
+  send(value('a'));
+  for (std::size_t i = 1; i < kRecords; ++i) ASSERT_TRUE(append(value('a')));
+  ASSERT_EQ(runJobs(), 1);
+  sender->drive();
+  EXPECT_EQ(nextSentBatch().values.size(), kRecords);
 }
 
 TEST_F(CompressionJobs, AJobOutlivesItsBatch) {

@@ -14,7 +14,7 @@ class Load : public ::testing::Test {
     for (int i = 0; i < batches; ++i) {
       now += pause;
       load.onBegin(now);
-      load.onEnd(now, now + work);
+      load.onEnd(now, now + work, batchBytes);
       now += work;
     }
   }
@@ -22,6 +22,7 @@ class Load : public ::testing::Test {
 
   CompressionLoad load;
   TimePoint now{1h};
+  std::size_t batchBytes = 5000;
 };
 
 TEST_F(Load, IsHeavyOnlyAboveHalfOfAThread) {
@@ -31,7 +32,14 @@ TEST_F(Load, IsHeavyOnlyAboveHalfOfAThread) {
   EXPECT_TRUE(isHeavy());
 }
 
-TEST_F(Load, OneLongBatchIsNotHeavy) {
+TEST_F(Load, ASlowCodecIsHeavyInSpiteOfShortPauses) {
+  batchBytes = 1'000'000;
+  compress(2, 1s, 5ms);
+  now += 5ms;
+  EXPECT_TRUE(isHeavy());
+}
+
+TEST_F(Load, ASmallBatchThatWasPreemptedIsNotHeavy) {
   compress(100, 3s, 5ms);
   EXPECT_FALSE(isHeavy());
 }
@@ -43,7 +51,7 @@ TEST_F(Load, StaysHeavyWhileAnyThreadCompresses) {
   compress(1, 1ms, 1s);
   now += 1h;
   EXPECT_TRUE(isHeavy());
-  load.onEnd(begun, now);
+  load.onEnd(begun, now, batchBytes);
   EXPECT_TRUE(isHeavy());
 }
 

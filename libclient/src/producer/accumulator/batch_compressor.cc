@@ -36,8 +36,11 @@ void spendVirtualTime(Simulation& simulation, std::size_t bytes) noexcept {
 /// Adds the time of one compression to the load, even if it throws, and lends it the spare buffers if it has none.
 class BatchCompressor::Measurement {
  public:
-  Measurement(BatchCompressor& compressor, record::CompressionScratch* scratch)
-      : compressor_(compressor), scratch_(scratch != nullptr ? *scratch : lent_), begun_(compressor.clock_.now()) {
+  Measurement(BatchCompressor& compressor, std::size_t bytes, record::CompressionScratch* scratch)
+      : compressor_(compressor),
+        bytes_(bytes),
+        scratch_(scratch != nullptr ? *scratch : lent_),
+        begun_(compressor.clock_.now()) {
     const MutexLock lock(compressor_.mutex_);
     if (&scratch_ == &lent_) std::swap(lent_, compressor_.spare_);
     compressor_.load_.onBegin(begun_);
@@ -48,7 +51,7 @@ class BatchCompressor::Measurement {
     const TimePoint now = compressor_.clock_.now();
     const MutexLock lock(compressor_.mutex_);
     if (&scratch_ == &lent_) std::swap(lent_, compressor_.spare_);
-    compressor_.load_.onEnd(begun_, now);
+    compressor_.load_.onEnd(begun_, now, bytes_);
     compressor_.publishLoad();
   }
   Measurement(const Measurement&) = delete;
@@ -58,6 +61,7 @@ class BatchCompressor::Measurement {
 
  private:
   BatchCompressor& compressor_;
+  const std::size_t bytes_;
   record::CompressionScratch lent_;
   record::CompressionScratch& scratch_;
   const TimePoint begun_;
@@ -67,7 +71,7 @@ BatchCompressor::BatchCompressor(const ProducerSettings& settings, MemoryPool& p
     : settings_(settings), pool_(pool), clock_(clock) {}
 
 Status BatchCompressor::compress(record::BatchBuilder& builder, record::CompressionScratch* scratch) {
-  const Measurement measurement(*this, scratch);
+  const Measurement measurement(*this, builder.sizeInBytes(), scratch);
   if (Simulation* simulation = Simulation::current()) spendVirtualTime(*simulation, builder.sizeInBytes());
   // The result may exceed buffer.memory for a moment, because it replaces the batch's chunks. Waiting for memory here
   // could deadlock.

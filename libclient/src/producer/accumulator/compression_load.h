@@ -2,6 +2,7 @@
 // Decides whether compression is too much work for the I/O thread.
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 
 #include "base/clock.h"
@@ -18,8 +19,10 @@ namespace klamm::producer {
 class CompressionLoad {
  public:
   static constexpr Duration kHeavy = Millis(5);
-  /// One batch adds no more than this, so that a thread that was preempted once does not look busy.
+  /// A small batch adds no more than this, so that a thread that was preempted once does not look busy.
   static constexpr Duration kMaxSample = Millis(2);
+  /// A large batch may add this much for each byte. Otherwise a pause of 2 ms would outweigh a second of a slow codec.
+  static constexpr Duration kMaxPerByte = std::chrono::nanoseconds(100);
   /// Every load is light after a pause of this length.
   static constexpr Duration kMaxBalance = Millis(100);
 
@@ -28,10 +31,11 @@ class CompressionLoad {
     if (balance_ == Duration::zero()) isHeavy_ = false;
     ++running_;
   }
-  void onEnd(TimePoint begun, TimePoint now) noexcept {
+  void onEnd(TimePoint begun, TimePoint now, std::size_t bytes) noexcept {
     --running_;
     endedAt_ = now;
-    balance_ = std::min(balance_ + std::min(now - begun, kMaxSample), kMaxBalance);
+    const Duration limit = std::max(kMaxSample, kMaxPerByte * static_cast<Duration::rep>(bytes));
+    balance_ = std::min(balance_ + std::min(now - begun, limit), kMaxBalance);
     if (balance_ >= kHeavy) isHeavy_ = true;
   }
   /// Returns the time from which the load is light, unless another batch begins before then.

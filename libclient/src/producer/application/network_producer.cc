@@ -77,7 +77,11 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
       partitioner_(std::move(partitioner)),
       accumulator_(settings_, clock, random),
       client_(std::move(client)),
-      alarm_(client_->loop(), [this] { sender_.tick(); }),
+      alarm_(client_->loop(),
+             [this] {
+               sender_.tick();
+               workers_.serve();  // if another thread is driving, the hook below can only ring again
+             }),
       transactions_(makeTransactions(random)),
       sender_(
           accumulator_, client_->network(), client_->metadata(), clock, random, client_->log(),

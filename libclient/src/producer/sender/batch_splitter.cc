@@ -163,20 +163,27 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   if (hasGrownBatch(request)) node.limit.onLost(request.bytes(), now);
 }
 
-std::size_t BatchSplitter::allowedSize(const Topic& topic, const BrokerState& node) const noexcept {
+std::size_t BatchSplitter::allowedSize(const Batch& batch, const BrokerState& node) const noexcept {
+  const Topic& topic = batch.queue.topic;
   // If the topic rejects even batch.size, a split to that size would only be rejected again.
   if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
 
   // Otherwise the limits only restrict growth, and never make a batch smaller than batch.size. The broker's limit is in
   // bytes on the wire, which ungrownSize() converts to bytes before compression.
   const std::size_t ungrown = topic.ungrownSize(settings_.batchSize);
-  return std::max(std::min(topic.limit.allowed(), topic.ungrownSize(node.limit.allowed())), ungrown);
+  // A compressed batch has its own ratio. The topic's estimate needs a hundred batches to fall that far, and they would
+  // all be split and compressed again.
+  const double ratio = static_cast<double>(batch.size) / static_cast<double>(batch.plainSize);
+  const std::size_t forLink = batch.builder.isCompressed()
+                                  ? static_cast<std::size_t>(static_cast<double>(node.limit.allowed()) / ratio)
+                                  : topic.ungrownSize(node.limit.allowed());
+  return std::max(std::min(topic.limit.allowed(), forLink), ungrown);
 }
 
 bool BatchSplitter::needsSplit(const Batch& first, const BrokerState& node) const noexcept {
   // Other retries, as after a change of leader, go unchanged. That saves a copy, and the round trip of a probe.
   const bool isCandidate = first.encoded.empty() || (first.mayBeTooLarge && !first.probe && !first.isFoundStored);
-  return first.isGrown && isCandidate && first.plainSize > allowedSize(first.queue.topic, node);
+  return first.isGrown && isCandidate && first.plainSize > allowedSize(first, node);
 }
 
 void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const BrokerState& node) {
@@ -184,7 +191,7 @@ void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const BrokerStat
     startProbe(first);
     return;
   }
-  if (split(first, allowedSize(queue.topic, node)) == 0) return;
+  if (split(first, allowedSize(first, node)) == 0) return;
 
   // The parts now follow the original in the queue.
   std::unique_ptr<Batch> original;  // freed after the lock is released

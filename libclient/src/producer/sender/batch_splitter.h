@@ -53,7 +53,7 @@ class BatchSplitter {
   void startProbe(Batch& batch) const;
   void onProbeStored(std::unique_ptr<Batch>& batch, const PartitionResponse& response, SenderActions& actions);
   /// Returns the size before compression up to which a grown batch is sent without a split.
-  [[nodiscard]] std::size_t allowedSize(const Topic& topic, const BrokerState& node) const noexcept;
+  [[nodiscard]] std::size_t allowedSize(const Batch& batch, const BrokerState& node) const noexcept;
   /// Queues the parts of `original`. Returns their number, or 0 if it cannot be split.
   [[nodiscard]] std::size_t split(Batch& original, std::size_t limit);
 

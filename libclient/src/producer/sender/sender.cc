@@ -438,8 +438,9 @@ void Sender::fill(DrainedRequest& request, std::span<BatchQueue* const> lingerin
     if (!drainFirst(*node.ready[node.turn % count], request, capacity, now, linger)) return;
   }
 
-  // Lingering batches only join a request that is sent anyway. Alone, they would ignore linger.ms.
-  if (request.batches.empty()) return;
+  // Lingering batches only join a request that is sent anyway. Alone, they would ignore linger.ms. If its batches
+  // have gone to the workers, these go too. Otherwise each would need a timer and a request of its own.
+  if (request.batches.empty() && !capacity.awaitsWorkers) return;
   for (BatchQueue* queue : lingering) {
     if (!drainFirst(*queue, request, capacity, now, Linger::Skip)) return;
   }
@@ -509,7 +510,10 @@ bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& ca
       // An encoded batch is being sent again, and has its exact size already.
       if (first->encoded.empty()) splitter_.summarize(*first);
       if (!maySplit || !splitter_.needsSplit(*first, *request.node)) {
-        if (accumulator_.compressor().leavesToWorkers(queue, *first, now)) return true;  // they will drive again
+        if (accumulator_.compressor().leavesToWorkers(queue, *first, now)) {  // they will drive again
+          capacity.awaitsWorkers = true;
+          return true;
+        }
         if (!capacity.take(*first)) return false;
         first->job = JobState::Over;
         request.batches.push_back(std::move(queue.batches.front()));

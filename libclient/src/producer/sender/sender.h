@@ -91,6 +91,7 @@ class Sender {
     std::size_t limit;
     std::size_t grownLimit;  ///< applies instead once the request has a grown batch
     std::size_t used = kRequestOverhead;
+    bool awaitsWorkers = false;  ///< a batch was left out only because workers will compress it
 
     /// Counts the batch if it fits. The first always does.
     [[nodiscard]] bool take(const Batch& batch) noexcept;
