@@ -115,7 +115,7 @@ bool QueuedRecordDriver::appendRecord(QueuedRecord& queued) {
       // so one for each of many topics would take quadratic time.
       if (appended && appended->newBatch && appended->queue->length == 1) appended->readyNow = false;
       // A new batch needs the linger timer, and a ready one needs the sender.
-      if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended);
+      if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended, /*mayBlock=*/false);
       if (appended) return true;
       error = appended.error();
     } catch (...) {  // from the partitioner, or for lack of memory: send() would have thrown it to its caller
