@@ -132,7 +132,7 @@ void BatchSplitter::learnLimit(DrainedRequest& request, ErrorCode error) {
 }
 
 void BatchSplitter::learnFromResponse(DrainedRequest& request, TimePoint now) const noexcept {
-  BrokerState& node = *request.node;
+  LaneState& node = *request.node;
   const double timeoutFraction = std::chrono::duration<double>(now - request.sentAt) / settings_.requestTimeout;
   node.limit.onResponse(request.bytes(), timeoutFraction, now);
   node.largestDelivered = std::max(node.largestDelivered, request.plainBytes());
@@ -140,7 +140,7 @@ void BatchSplitter::learnFromResponse(DrainedRequest& request, TimePoint now) co
 }
 
 void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimePoint now) const {
-  BrokerState& node = *request.node;
+  LaneState& node = *request.node;
   // After a timeout we close the connection ourselves, which also fails the other requests on it. Counting those as
   // disconnects would make a slow link look like a request limit.
   if (isTimeout) node.timedOutAt = now;
@@ -163,7 +163,7 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   if (hasGrownBatch(request)) node.limit.onLost(request.bytes(), now);
 }
 
-std::size_t BatchSplitter::allowedSize(const Batch& batch, const BrokerState& node) const noexcept {
+std::size_t BatchSplitter::allowedSize(const Batch& batch, const LaneState& node) const noexcept {
   const Topic& topic = batch.queue.topic;
   // If the topic rejects even batch.size, a split to that size would only be rejected again.
   if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
@@ -180,13 +180,13 @@ std::size_t BatchSplitter::allowedSize(const Batch& batch, const BrokerState& no
   return std::max(std::min(topic.limit.allowed(), forLink), ungrown);
 }
 
-bool BatchSplitter::needsSplit(const Batch& first, const BrokerState& node) const noexcept {
+bool BatchSplitter::needsSplit(const Batch& first, const LaneState& node) const noexcept {
   // Other retries, as after a change of leader, go unchanged. That saves a copy, and the round trip of a probe.
   const bool isCandidate = first.encoded.empty() || (first.mayBeTooLarge && !first.probe && !first.isFoundStored);
   return first.isGrown && isCandidate && first.plainSize > allowedSize(first, node);
 }
 
-void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const BrokerState& node) {
+void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const LaneState& node) {
   if (needsProbe(first)) {
     startProbe(first);
     return;

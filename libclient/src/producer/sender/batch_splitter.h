@@ -37,9 +37,9 @@ class BatchSplitter {
   /// Tells the broker's RequestLimit how the request ended. `error` is that of the connection, if any.
   void learnLimit(DrainedRequest& request, ErrorCode error);
   /// Returns true if the batch exceeds what its topic and its broker allow, and was never sent or may be too large.
-  [[nodiscard]] bool needsSplit(const Batch& first, const BrokerState& node) const noexcept;
+  [[nodiscard]] bool needsSplit(const Batch& first, const LaneState& node) const noexcept;
   /// Splits the queue's first batch to the size that its topic and its broker allow, or gives it a probe.
-  void splitFirst(BatchQueue& queue, Batch& first, const BrokerState& node);
+  void splitFirst(BatchQueue& queue, Batch& first, const LaneState& node);
   /// Acts on the response if it is for a probe, and says whether the batch is stored. Returns true if it did.
   [[nodiscard]] bool settleProbe(std::unique_ptr<Batch>& batch, const PartitionResponse& response, const Error& error,
                                  SenderActions& actions);
@@ -53,7 +53,7 @@ class BatchSplitter {
   void startProbe(Batch& batch) const;
   void onProbeStored(std::unique_ptr<Batch>& batch, const PartitionResponse& response, SenderActions& actions);
   /// Returns the size before compression up to which a grown batch is sent without a split.
-  [[nodiscard]] std::size_t allowedSize(const Batch& batch, const BrokerState& node) const noexcept;
+  [[nodiscard]] std::size_t allowedSize(const Batch& batch, const LaneState& node) const noexcept;
   /// Queues the parts of `original`. Returns their number, or 0 if it cannot be split.
   [[nodiscard]] std::size_t split(Batch& original, std::size_t limit);
 

@@ -26,12 +26,12 @@ BrokerLanes::BrokerLanes(client::NodeId id, const ProducerSettings& settings, co
   states_.emplace_back(id, 0, settings.maxInFlight, now);
 }
 
-BrokerState* BrokerLanes::laneFor(PartitionSendState& partition, TimePoint now) {
+LaneState* BrokerLanes::laneFor(PartitionSendState& partition, TimePoint now) {
   const std::size_t lane = lanes_.laneOf(partition.place, /*hasBacklog=*/true);
   if (lane != partition.lane && partition.inFlight > 0) return nullptr;
 
   while (states_.size() <= lane) {
-    BrokerState& added = states_.emplace_back(first().id, states_.size(), settings_.maxInFlight, now);
+    LaneState& added = states_.emplace_back(first().id, states_.size(), settings_.maxInFlight, now);
     // Starting with small requests would split the grown batches that are waiting.
     added.limit = first().limit;
     added.largestDelivered = first().largestDelivered;
@@ -41,7 +41,7 @@ BrokerState* BrokerLanes::laneFor(PartitionSendState& partition, TimePoint now) 
 }
 
 void BrokerLanes::onResponse(const DrainedRequest& request, std::int32_t throttleMs, TimePoint now) {
-  BrokerState& state = *request.node;
+  LaneState& state = *request.node;
   const TimePoint began = std::max(request.sentAt, std::exchange(state.respondedAt, now));
   state.shortestLatency = std::min(state.shortestLatency, now - request.sentAt);
   state.enoughBytes = SIZE_MAX;
@@ -68,7 +68,7 @@ void BrokerLanes::onResponse(const DrainedRequest& request, std::int32_t throttl
 /// Returns the number of queues that were ready at the last drain.
 std::size_t BrokerLanes::backlogs() const noexcept {
   std::size_t count = 0;
-  for (const BrokerState& state : states_) count += state.ready.size();
+  for (const LaneState& state : states_) count += state.ready.size();
   return count;
 }
 

@@ -18,14 +18,14 @@ class BrokerLanes {
   BrokerLanes(client::NodeId id, const ProducerSettings& settings, const client::NetworkClient& network, TimePoint now);
 
   /// Returns the state of the usual connection.
-  [[nodiscard]] BrokerState& first() noexcept { return states_.front(); }
-  [[nodiscard]] const BrokerState& first() const noexcept { return states_.front(); }
+  [[nodiscard]] LaneState& first() noexcept { return states_.front(); }
+  [[nodiscard]] const LaneState& first() const noexcept { return states_.front(); }
   /// Returns the partition's lane. Returns null while it has to move, and requests on its former lane are unanswered.
-  [[nodiscard]] BrokerState* laneFor(PartitionSendState& partition, TimePoint now);
+  [[nodiscard]] LaneState* laneFor(PartitionSendState& partition, TimePoint now);
 
   /// Call it before the request's batches leave it. `throttleMs` is the response's.
   void onResponse(const DrainedRequest& request, std::int32_t throttleMs, TimePoint now);
-  void onLost(const BrokerState& lane, TimePoint now) { lanes_.onLost(lane.lane, now); }
+  void onLost(const LaneState& lane, TimePoint now) { lanes_.onLost(lane.lane, now); }
   void onAttemptEnded(bool isOpen, TimePoint now) { lanes_.onAttemptEnded(isOpen, now); }
 
   [[nodiscard]] bool hasExtra() const noexcept { return lanes_.hasExtra(); }
@@ -38,7 +38,7 @@ class BrokerLanes {
   const ProducerSettings& settings_;
   const client::NetworkClient& network_;
   client::Lanes lanes_;
-  std::deque<BrokerState> states_;  ///< by lane; queues point to them, so none is removed
+  std::deque<LaneState> states_;  ///< by lane; queues point to them, so none is removed
 };
 
 }  // namespace klamm::producer

@@ -18,8 +18,14 @@ namespace klamm::producer {
 /// tries two. Threading: one thread at a time.
 class RequestWindow {
  public:
-  /// Larger requests are neither delayed nor measured, because their transfer time distorts the latency.
   static constexpr std::size_t kSmall = 16 * 1024;
+
+  /// Other requests are neither delayed nor measured, because their transfer time distorts the latency. A request with
+  /// many tiny batches is small too: they cost both sides more memory and time than their records do.
+  [[nodiscard]] static constexpr bool isSmall(std::size_t bytes, std::size_t batches) noexcept {
+    constexpr std::size_t kTinyBatch = 2048;
+    return bytes < kSmall || bytes < batches * kTinyBatch;
+  }
 
   explicit RequestWindow(std::size_t maxSize) noexcept : size_(maxSize), maxSize_(maxSize) {}
 

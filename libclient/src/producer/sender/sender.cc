@@ -53,7 +53,7 @@ constexpr std::int16_t kFirstVersionOfV2 = 12;
 /// Returns true if a request that this queue starts also carries the broker's lingering batches, which saves requests.
 /// If `first` has lingered to its end, it does so even in a burst. That happens only once in linger.ms, because no
 /// other batch is then left to linger.
-bool carriesLingeringBatches(const BrokerState& node, const BatchQueue& first, TimePoint now) {
+bool carriesLingeringBatches(const LaneState& node, const BatchQueue& first, TimePoint now) {
   const TimePoint readyAt = first.readyTime();
   const bool isFull = readyAt == TimePoint();
   return now >= node.burstEnds || (!isFull && readyAt <= now);
@@ -135,7 +135,7 @@ Sender::Sender(RecordAccumulator& accumulator, const client::NetworkClient& netw
 
 TimePoint Sender::drain(TimePoint now, SenderActions& actions) {
   TimePoint next = reviewLanes(now, actions);
-  for (BrokerState* node : activeNodes_) {
+  for (LaneState* node : activeNodes_) {
     node->ready.clear();
     node->lingering.clear();
     node->turn = 0;
@@ -160,7 +160,7 @@ TimePoint Sender::drain(TimePoint now, SenderActions& actions) {
       const TimePoint dueAt = examine(*queue, now, noLinger, actions);
       next = std::min(next, dueAt);
     }
-    for (BrokerState* node : activeNodes_) {
+    for (LaneState* node : activeNodes_) {
       if (!node->ready.empty()) {
         const TimePoint dueAt = fillRequests(*node, now, actions);
         next = std::min(next, dueAt);
@@ -252,7 +252,7 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Sende
 
   std::unique_ptr<BrokerLanes>& lanes = nodes_[stateOf(queue).leader];
   if (lanes == nullptr) lanes = std::make_unique<BrokerLanes>(stateOf(queue).leader, settings_, network_, now);
-  BrokerState* const node = lanes->laneFor(stateOf(queue), now);
+  LaneState* const node = lanes->laneFor(stateOf(queue), now);
   if (node == nullptr) return TimePoint::max();  // the response will drive again
 
   // The hint tells send() whether this lane is at its in-flight limit. Application threads read it all the time, so
@@ -271,7 +271,7 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Sende
   return TimePoint::max();
 }
 
-TimePoint Sender::nextReadyAt(const BrokerState& node, TimePoint now) const {
+TimePoint Sender::nextReadyAt(const LaneState& node, TimePoint now) const {
   TimePoint next = TimePoint::max();
   if (node.inFlight >= settings_.maxInFlight) return next;  // the next response will drive again
   for (const BatchQueue* queue : node.lingering) next = std::min(next, queue->readyTime());
@@ -291,7 +291,7 @@ bool Sender::isMuted(const BatchQueue& queue) const {
   return state.inFlight > 0 && (settings_.maxInFlight == 1 || state.isLastAlone);
 }
 
-TimePoint Sender::connect(BrokerState& node, const client::ConnectionStatus& status, TimePoint now,
+TimePoint Sender::connect(LaneState& node, const client::ConnectionStatus& status, TimePoint now,
                           SenderActions& actions) {
   // An extra connection is not opened again. The next drain moves its partitions.
   if (node.lane > 0) {
@@ -307,7 +307,7 @@ TimePoint Sender::connect(BrokerState& node, const client::ConnectionStatus& sta
 }
 
 void Sender::onConnectEnded(client::NodeId id, const Error& error, SenderActions& actions) {
-  BrokerState& node = nodes_.at(id)->first();
+  LaneState& node = nodes_.at(id)->first();
   const TimePoint now = clock_.now();
   const client::ConnectionStatus status = network_.status(id, client::Channel::General);
 
@@ -353,7 +353,7 @@ std::set<client::NodeId> Sender::recentBrokers() const {
   return brokers;
 }
 
-TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& actions) {
+TimePoint Sender::fillRequests(LaneState& node, TimePoint now, SenderActions& actions) {
   KLAMM_CHECK(!node.ready.empty() && node.inFlight <= settings_.maxInFlight);
   TimePoint next = TimePoint::max();
   const client::ConnectionStatus status = network_.status(node.id, node.channel());
@@ -379,7 +379,7 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
     node.waiters += request->waiters;
     node.hasLongRequest = request->extraTime > Duration::zero();
     // Small requests have a second, lower limit; see mayStartRequest().
-    if (request->drainedBytes < RequestWindow::kSmall) {
+    if (RequestWindow::isSmall(request->drainedBytes, request->batches.size())) {
       ++node.smallInFlight;
       request->smallInFlight = node.smallInFlight;
     }
@@ -396,7 +396,7 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
 
 /// Steers records without a key away from a broker that has taken no request for partitioner.availability.timeout.ms
 /// (KIP-794). As in Java, that needs adaptive partitioning, and a timeout of 0 turns it off.
-void Sender::markSlow(BrokerState& node, bool sent, TimePoint now) {
+void Sender::markSlow(LaneState& node, bool sent, TimePoint now) {
   if (settings_.availabilityTimeout == Duration::zero() || !settings_.adaptivePartitioning) return;
   // The test of `sent` is redundant, because a request sets lastDrained to `now`.
   const bool slow = !sent && now - node.lastDrained > settings_.availabilityTimeout;
@@ -407,7 +407,7 @@ void Sender::markSlow(BrokerState& node, bool sent, TimePoint now) {
   }
 }
 
-std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint now, TimePoint& next) {
+std::shared_ptr<DrainedRequest> Sender::nextRequest(LaneState& node, TimePoint now, TimePoint& next) {
   const std::size_t count = node.ready.size();
   // Find a queue that may start a request. The other ready queues join that request. If there is none, their batches
   // keep growing.
@@ -448,7 +448,7 @@ std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint
 
 /// Adds the first batch of each ready queue, and then of each queue in `lingering`, while they fit.
 void Sender::fill(DrainedRequest& request, std::span<BatchQueue* const> lingering, TimePoint now) {
-  BrokerState& node = *request.node;
+  LaneState& node = *request.node;
   const std::size_t count = node.ready.size();
   request.batches.reserve(count + lingering.size());
   if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
@@ -485,7 +485,7 @@ bool Sender::Capacity::take(const Batch& batch) noexcept {
   return true;
 }
 
-bool Sender::mayStartRequest(const BrokerState& node, BatchQueue& queue, TimePoint now, TimePoint& next) const {
+bool Sender::mayStartRequest(const LaneState& node, BatchQueue& queue, TimePoint now, TimePoint& next) const {
   // There are two reasons to let a batch collect more records: more small requests would only queue at the broker, or a
   // request has just left (kGrowthDelay). Neither may delay a flush, a close or a thread that waits for memory.
   const bool isWindowFull = node.smallInFlight >= node.window.size();
@@ -742,7 +742,7 @@ void Sender::endRequest(const DrainedRequest& request) {
   // linger.ms, their next batches linger. One request for all of them then ends sooner than two for half of them each.
   if (request.waiters > 0)
     request.node->isSlowAndShared =
-        request.waiters >= BrokerState::kManyWaiters && clock_.now() - request.sentAt > settings_.linger;
+        request.waiters >= LaneState::kManyWaiters && clock_.now() - request.sentAt > settings_.linger;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
   request.node->backpressure.setFull(false);
   std::erase_if(inFlight_, [&request](const auto& other) { return other.get() == &request; });

@@ -109,10 +109,10 @@ class Sender {
   TimePoint examine(BatchQueue& queue, TimePoint now, bool noLinger, SenderActions& actions);
   /// Returns true if the queue leaves `active_`, because it is empty or has had its turn.
   [[nodiscard]] bool leavesActiveList(BatchQueue& queue);
-  TimePoint fillRequests(BrokerState& node, TimePoint now, SenderActions& actions);
+  TimePoint fillRequests(LaneState& node, TimePoint now, SenderActions& actions);
   /// Returns when the next of the broker's remaining batches becomes ready.
-  [[nodiscard]] TimePoint nextReadyAt(const BrokerState& node, TimePoint now) const;
-  [[nodiscard]] std::shared_ptr<DrainedRequest> nextRequest(BrokerState& node, TimePoint now, TimePoint& next);
+  [[nodiscard]] TimePoint nextReadyAt(const LaneState& node, TimePoint now) const;
+  [[nodiscard]] std::shared_ptr<DrainedRequest> nextRequest(LaneState& node, TimePoint now, TimePoint& next);
   void fill(DrainedRequest& request, std::span<BatchQueue* const> along, TimePoint now);
   enum class Linger : bool { Respect, Skip };
   /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `capacity` prevents that.
@@ -122,15 +122,15 @@ class Sender {
   void onDrained(Batch& batch, TimePoint now);
   /// Returns true if the queue may start a request. A batch that can still grow waits while the window of small
   /// requests is full, and briefly after another request. Lowers `next` to the end of such a brief wait.
-  [[nodiscard]] bool mayStartRequest(const BrokerState& node, BatchQueue& queue, TimePoint now, TimePoint& next) const;
+  [[nodiscard]] bool mayStartRequest(const LaneState& node, BatchQueue& queue, TimePoint now, TimePoint& next) const;
   [[nodiscard]] bool isMuted(const BatchQueue& queue) const;
   /// Asks for a connection, unless an attempt is under way or must wait. Returns when to ask again.
-  [[nodiscard]] TimePoint connect(BrokerState& node, const client::ConnectionStatus& status, TimePoint now,
+  [[nodiscard]] TimePoint connect(LaneState& node, const client::ConnectionStatus& status, TimePoint now,
                                   SenderActions& actions);
   /// Returns when to call it again.
   [[nodiscard]] TimePoint reviewLanes(TimePoint now, SenderActions& actions);
   void reportToLanes(const DrainedRequest& request, const Result<protocol::ProduceResponse>& result);
-  void markSlow(BrokerState& node, bool sent, TimePoint now);
+  void markSlow(LaneState& node, bool sent, TimePoint now);
   [[nodiscard]] bool wantsProducerId(TimePoint now, TimePoint& next);
   void followCluster(const std::string& clusterId);
 
@@ -173,7 +173,7 @@ class Sender {
   std::vector<BatchQueue*> active_;  ///< non-empty queues; those that have waited longest come first
   std::unordered_map<client::NodeId, std::unique_ptr<BrokerLanes>> nodes_;
   std::vector<BrokerLanes*> widenedNodes_;  ///< those with extra connections
-  std::vector<BrokerState*> activeNodes_;   ///< those with ready or lingering queues
+  std::vector<LaneState*> activeNodes_;     ///< those with ready or lingering queues
   std::vector<std::shared_ptr<DrainedRequest>> inFlight_;
   IdempotentState idempotence_;
   BatchCompleter completer_;

@@ -1,7 +1,7 @@
 #pragma once
 // The types that the sender's classes share. Threading: guarded by the sender's lock.
 //
-// A grown batch has taken records beyond batch.size while it waited. A small request is below RequestWindow::kSmall.
+// A grown batch has taken records beyond batch.size while it waited. RequestWindow::isSmall() defines a small request.
 // A waiter is an application thread that blocks on a record's future.
 
 #include <atomic>
@@ -22,8 +22,8 @@
 namespace klamm::producer {
 
 /// The requests in flight on one connection to a broker, and the queues that wait for it.
-struct BrokerState {
-  BrokerState(client::NodeId withId, std::size_t number, std::size_t maxInFlight, TimePoint now)
+struct LaneState {
+  LaneState(client::NodeId withId, std::size_t number, std::size_t maxInFlight, TimePoint now)
       : id(withId), lane(number), window(maxInFlight), lastDrained(now) {}
 
   const client::NodeId id;
@@ -65,7 +65,7 @@ struct BrokerState {
 
 /// Batches in flight to one broker.
 struct DrainedRequest {
-  BrokerState* node = nullptr;
+  LaneState* node = nullptr;
   std::vector<std::unique_ptr<Batch>> batches = {};
   std::int16_t minVersion = 0;
   std::int16_t maxVersion = 0;
