@@ -4,8 +4,8 @@ klamm_harness(klamm_sim_runner LIBRARY OPTIMIZED SOURCES core/command_line.cc co
 set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
 
 # The network and the threads. Their scheduler and trace are headers.
-klamm_harness(klamm_sim_core LIBRARY OPTIMIZED SOURCES core/connection.cc core/fiber.cc core/link.cc core/network.cc core/threads.cc core/world.cc
-              LINK klamm_net klamm_protocol)
+klamm_harness(klamm_sim_core LIBRARY OPTIMIZED SOURCES core/connection.cc core/fiber.cc core/link.cc core/network.cc core/pipe.cc core/threads.cc
+              core/world.cc LINK klamm_net klamm_protocol)
 klamm_compile_alone(core/fiber.cc core/memory.cc)  # these configure the C library, and replace operator new
 set_property(SOURCE core/fiber.cc PROPERTY SKIP_PRECOMPILE_HEADERS ON)
 
@@ -70,6 +70,8 @@ klamm_test(sim.clients.regressions ${sanitized} TARGETS clients_regressions COMM
 klamm_test(sim.clients.few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 6)  # each seed takes seconds under a sanitizer
 klamm_test(sim.clients TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 1000 --failures 3)
 klamm_test(sim.clients.processing TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 300 --workload processing,processing-cooperative --failures 3)
+klamm_test(sim.clients.long_link_few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 2 --workload long-link)
+klamm_test(sim.clients.long_link TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 150 --workload long-link --failures 3)
 klamm_test(sim.clients.deterministic TIER full TARGETS klamm-sim-clients COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
 klamm_test(sim.clients.mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
            COMMAND ${bin}/klamm-sim-clients-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)

@@ -12,6 +12,8 @@ constexpr std::size_t kLengthBytes = 4;
 /// A link with limited bandwidth moves data this many times a second.
 constexpr int kStepsPerSecond = 100;
 constexpr Millis kStep{1000 / kStepsPerSecond};
+/// Linux sizes a send buffer by the window, unless the client has set its size.
+constexpr std::size_t kWindowsPerBuffer = 3;
 
 }  // namespace
 
@@ -23,17 +25,51 @@ void LinkConnection::connect(TimePoint deadline) {
   scheduler_.at(deadline, [self = self()] {
     if (!self->open_) self->refused(ErrorCode::RequestTimedOut, "no response in time");
   });
-  link_.pass(scheduler_.now() + link_.delay() + link_.delay(), [self = self()] {
-    if (self->link_.refuses_) {
-      self->refused(ErrorCode::NetworkException, "Connection refused");
-      return;
-    }
-    if (const ErrorCode code = self->link_.handshakeError_; code != ErrorCode::None) {
-      self->refused(code, "the handshake failed");
-      return;
-    }
-    self->post([self] { self->opened(); });
-  });
+  ++link_.attempts_;
+  if (link_.distance_.isLong()) makePipes();
+  link_.pass(scheduler_.now() + link_.distance_.roundTrip + link_.delay() + link_.delay(),
+             [self = self()] { self->accept(); });
+}
+
+void LinkConnection::makePipes() {
+  const std::size_t usualBuffer = kWindowsPerBuffer * link_.distance_.window;
+  const auto onFrameTaken = [this](const Buffer& frame) {
+    scheduler_.trace().mix(frame);
+    link_.server_.onWritten(frame);
+  };
+  const auto onRequest = [this](const Buffer& frame, std::size_t bytes) {
+    if (bytes == frame.size() || isForgotten_) reachServer(frame);
+  };
+  requests_.emplace(
+      link_, link_.requestsSentAt_, sendBuffer_ == Link::kUnlimited ? usualBuffer : sendBuffer_, self(),
+      Pipe::Handlers{.onBytesTaken = [this] { onBytesTaken(); }, .onFrameTaken = onFrameTaken, .onArrived = onRequest});
+
+  const auto onResponse = [this](const Buffer& frame, std::size_t bytes) {
+    post([self = self(), frame, bytes] {
+      if (!self->isOpen()) return;
+      self->lastActive_ = self->scheduler_.now();
+      if (self->link_.observer_ != nullptr) self->link_.observer_->onResponse(*self, frame, bytes == frame.size());
+      if (bytes == frame.size())
+        self->arrived(frame);
+      else
+        self->begun(frame, bytes);
+    });
+  };
+  responses_.emplace(link_, link_.responsesSentAt_, usualBuffer, self(), Pipe::Handlers{.onArrived = onResponse});
+}
+
+void LinkConnection::accept() {
+  const bool isExcess = link_.connections() >= link_.maxConnections_;
+  if (link_.refuses_ || (isExcess && link_.excess_ == Link::Excess::IsRefused)) {
+    refused(ErrorCode::NetworkException, "Connection refused");
+    return;
+  }
+  if (link_.handshakeError_ != ErrorCode::None) {
+    refused(link_.handshakeError_, "the handshake failed");
+    return;
+  }
+  isAdmitted_ = !isExcess;
+  post([self = self()] { self->opened(); });
 }
 
 /// The loop is destroyed once the client has released its transport.
@@ -53,6 +89,8 @@ void LinkConnection::refused(ErrorCode code, const std::string& why) {
 
 void LinkConnection::close(Error reason) {
   const Memory::NoFailureScope noFailures;
+  if (requests_) requests_->close();
+  if (responses_) responses_->close();
   MemoryConnection::close(std::move(reason));
 }
 
@@ -70,15 +108,30 @@ TimePoint LinkConnection::arrival(TimePoint& last) {
 
 void LinkConnection::carry(BufferChain frame) {
   const Memory::NoFailureScope noFailures;
-  queued_.push_back(test::joined(frame).slice(kLengthBytes));
+  Buffer bytes = test::joined(frame).slice(kLengthBytes);
+  if (requests_) {
+    if (link_.observer_ != nullptr) link_.observer_->onRequest(link_, self(), bytes);
+    requests_->push(std::move(bytes));
+    hasBacklog_ = requests_->queuedBytes() > 0;
+    return;
+  }
+  queued_.push_back(std::move(bytes));
   if (queued_.size() == 1) write();
+}
+
+void LinkConnection::onBytesTaken() {
+  lastActive_ = lastWritten_ = scheduler_.now();
+  if (requests_->queuedBytes() > 0 || !std::exchange(hasBacklog_, false)) return;
+  post([self = self()] {
+    if (!self->isClosed() && self->queuedBytes() == 0) self->handler->onDrained(*self);
+  });
 }
 
 void LinkConnection::write() {
   const Memory::NoFailureScope noFailures;
   for (; !queued_.empty() && unreadBytes_ < sendBuffer_; queued_.pop_front()) {
     const Buffer& frame = queued_.front();
-    lastActive_ = scheduler_.now();
+    lastActive_ = lastWritten_ = scheduler_.now();
     unreadBytes_ += frame.size();
     scheduler_.trace().mix(frame);
     link_.server_.onWritten(frame);
@@ -92,6 +145,7 @@ void LinkConnection::write() {
 }
 
 void LinkConnection::markRead(const Buffer& frame) {
+  if (requests_) return;
   unreadBytes_ -= frame.size();
   if (queued_.empty()) return;
   post([self = self()] {
@@ -101,7 +155,13 @@ void LinkConnection::markRead(const Buffer& frame) {
   });
 }
 
+void LinkConnection::markHandled() {
+  --unhandled_;
+  if (requests_) requests_->setReading(unhandled_ == 0);
+}
+
 std::size_t LinkConnection::queuedBytes() const {
+  if (requests_) return requests_->queuedBytes();
   std::size_t bytes = 0;
   for (const Buffer& frame : queued_) bytes += frame.size();
   return bytes;
@@ -120,24 +180,43 @@ void LinkConnection::transmit() {
 }
 
 void LinkConnection::deliver(Buffer frame) {
-  link_.pass(arrival(lastToServer_), [self = self(), bytes = std::move(frame)] {
-    if (self->isForgotten_) {
-      if (!self->staysSilent_) self->reset("Connection reset by peer");  // another process listens there now
-      return;
-    }
-    if (bytes.size() > self->link_.maxRequest_) {
-      self->reset("Connection reset by peer");
-      return;
-    }
-    if (self->open_ && !self->isReset_)
-      self->link_.server_.onFrame(self, bytes);  // even if the client has since closed
-  });
+  link_.pass(arrival(lastToServer_), [self = self(), bytes = std::move(frame)] { self->reachServer(bytes); });
+}
+
+void LinkConnection::reachServer(const Buffer& frame) {
+  if (isForgotten_) {
+    if (!staysSilent_) reset("Connection reset by peer");  // another process listens there now
+    return;
+  }
+  if (!isAdmitted_) {
+    rejectAsExcess();
+    return;
+  }
+  if (frame.size() > link_.maxRequest_) {
+    reset("Connection reset by peer");
+    return;
+  }
+  if (!open_ || isReset_) return;
+  ++unhandled_;
+  if (requests_) requests_->setReading(false);
+  link_.server_.onFrame(self(), frame);  // even if the client has since closed
+}
+
+void LinkConnection::rejectAsExcess() {
+  if (link_.excess_ == Link::Excess::FailsLogin)
+    refused(ErrorCode::SaslAuthenticationFailed, "too many logins");
+  else if (link_.excess_ != Link::Excess::Hangs)
+    reset("Connection reset by peer");
 }
 
 void LinkConnection::respond(const BufferChain& frame) {
   if (!isOpen()) return;
   Buffer bytes = test::joined(frame).slice(kLengthBytes);
   scheduler_.trace().mix(bytes);
+  if (responses_) {
+    responses_->push(std::move(bytes));
+    return;
+  }
   if (bytes.size() > kLarge) {
     const std::size_t front = 1 + link_.random_.below(bytes.size() - 1);
     link_.pass(arrival(lastToClient_),

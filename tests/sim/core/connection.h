@@ -3,10 +3,12 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "sim/core/link.h"
+#include "sim/core/pipe.h"
 #include "support/fakes/memory_connection.h"
 
 namespace klamm::sim {
@@ -16,7 +18,8 @@ namespace klamm::sim {
 ///     Connecting --onOpen--> Open --close(), reset, the server's end--> Closed (onClosed, once, on the client's loop)
 ///
 /// The kernel accepts a frame while the server has less than send.buffer.bytes to read, or always if that is not set.
-/// Other frames wait in the client's process, and are lost if it closes the connection.
+/// Other frames wait in the client's process, and are lost if it closes the connection. On a long link, two Pipes carry
+/// the frames instead.
 ///
 /// Threading: only the simulation's thread.
 class LinkConnection final : public test::MemoryConnection, public ServerEnd {
@@ -35,10 +38,15 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   }
   void close(Error reason) override;
   [[nodiscard]] std::size_t queuedBytes() const override;
+  [[nodiscard]] TimePoint lastWritten() const override { return lastWritten_; }
+  [[nodiscard]] Duration roundTrip() const override { return open_ ? link_.distance_.roundTrip : Duration::zero(); }
+  /// Returns true while it counts for the link's limit.
+  [[nodiscard]] bool isAdmitted() const noexcept { return isAdmitted_ && !isClosed(); }
 
   // The server's end.
   void respond(const BufferChain& frame) override;
   void markRead(const Buffer& frame) override;
+  void markHandled() override;
   void reset(const std::string& why) override;
   [[nodiscard]] bool isOpen() const override { return open_ && !isClosed() && !isForgotten_; }
 
@@ -50,6 +58,9 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   /// Passes queued frames to the kernel while it has room.
   void write();
   void post(net::Task task) override;
+  void makePipes();
+  void onBytesTaken();
+  void accept();
   void opened();
   void refused(ErrorCode code, const std::string& why);
   /// Returns an arrival time that keeps frames in order.
@@ -57,6 +68,8 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   /// Sends as much of `unsent_` as the link carries in one step, and schedules the next step.
   void transmit();
   void deliver(Buffer frame);
+  void reachServer(const Buffer& frame);
+  void rejectAsExcess();
   void begun(const Buffer& frame, std::size_t bytes);
   void arrived(const Buffer& frame);
 
@@ -69,6 +82,12 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   std::size_t transmitted_ = 0;  ///< bytes of the first of them
   TimePoint lastToServer_ = {};
   TimePoint lastToClient_ = {};
+  TimePoint lastWritten_ = {};
+  std::optional<Pipe> requests_;  ///< only on a long link
+  std::optional<Pipe> responses_;
+  std::size_t unhandled_ = 0;  ///< requests that have reached the server
+  bool hasBacklog_ = false;    ///< requests_ has queued bytes, so the client awaits onDrained()
+  bool isAdmitted_ = false;
   bool open_ = false;
   bool isForgotten_ = false;
   bool staysSilent_ = false;

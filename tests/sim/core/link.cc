@@ -1,5 +1,6 @@
 #include "sim/core/link.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "sim/core/connection.h"
@@ -29,6 +30,19 @@ void Link::setDelay(Duration minimum, Duration maximum) {
 void Link::setBandwidth(std::size_t bytesPerSecond) {
   logEvent(bytesPerSecond == kUnlimited ? "is fast again" : formatted("carries {} bytes a second", bytesPerSecond));
   bandwidth_ = bytesPerSecond;
+}
+
+void Link::limitConnections(std::size_t count, Excess excess) {
+  logEvent(count == kUnlimited ? "accepts all connections again" : formatted("accepts {} connections", count));
+  maxConnections_ = count;
+  excess_ = excess;
+}
+
+std::size_t Link::connections() const {
+  return static_cast<std::size_t>(std::ranges::count_if(connections_, [](const auto& weak) {
+    const auto connection = weak.lock();
+    return connection != nullptr && connection->isAdmitted();
+  }));
 }
 
 void Link::cut() {

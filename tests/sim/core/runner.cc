@@ -25,7 +25,9 @@ constexpr const char* kCountNames[] = {"requests",
                                        "swaps interrupted",
                                        "accepts confirmed",
                                        "dead letters",
-                                       "share states pruned"};
+                                       "share states pruned",
+                                       "runs with extra connections to produce",
+                                       "runs with extra connections to fetch"};
 static_assert(std::size(kCountNames) == kCounts);
 
 std::string describeCounts(const Totals& totals) {

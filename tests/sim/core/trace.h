@@ -35,8 +35,10 @@ enum class Count : std::uint8_t {
   ConfirmedAccepts,
   DeadLetters,
   PrunedStates,
+  RunsWithProduceLanes,  ///< a client had several connections to one broker for its records
+  RunsWithFetchLanes,
 };
-inline constexpr std::size_t kCounts = static_cast<std::size_t>(Count::PrunedStates) + 1;
+inline constexpr std::size_t kCounts = static_cast<std::size_t>(Count::RunsWithFetchLanes) + 1;
 
 /// The result of a run. Threading: value type.
 struct Report {

@@ -179,6 +179,7 @@ void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
 void Broker::sendNow(const ChannelPtr& channel, const BufferChain& frame) {
   if (!frame.empty()) channel->end->respond(frame);
   if (!frame.empty() && onceIn(condition.duplicateOnceIn)) channel->end->respond(frame);
+  channel->end->markHandled();
   channel->isBusy = false;
   readNext(channel);
 }

@@ -17,6 +17,7 @@ Cluster::Cluster(World& world, Settings settings) : world_(world), settings_(set
     addresses_.push_back(std::make_unique<Address>("broker-" + std::to_string(id), *brokers_.back()));
     advertised_[id] = addresses_.back()->host;
     brokers_.back()->attach(world.network().addServer({hostOf(id), kPort}, *addresses_.back()));
+    brokers_.back()->link().setDistance(settings_.distance);
     brokers_.back()->learn(image_);
   }
 }

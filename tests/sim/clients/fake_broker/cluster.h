@@ -37,6 +37,7 @@ class Cluster {
     bool hasSessions = true;                      ///< whether brokers support fetch sessions
     bool hasRacks = false;                        ///< broker N is in rack N
     std::size_t maxMessageBytes = kDefaultMaxMessageBytes;  ///< of new topics
+    Link::Distance distance = {};                           ///< from the clients to each broker
   };
   Cluster(World& world, Settings settings);
 

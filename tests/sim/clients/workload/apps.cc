@@ -1,15 +1,14 @@
 #include "sim/clients/workload/apps.h"
 
-#include <initializer_list>
 #include <iterator>
 
 namespace klamm::sim {
-namespace {
 
-/// Picks one of the values. The last in the list is the usual setting.
 void choose(Draw& draw, App& app, const char* key, std::initializer_list<const char*> values) {
   app.config[key] = {draw.oneOf(values), values.end()[-1]};
 }
+
+namespace {
 
 void configureClient(Draw& draw, App& app) {
   choose(draw, app, "request.timeout.ms", {"500", "1000", "2000", "3000"});

@@ -18,6 +18,17 @@ std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_
   return bytes;
 }
 
+/// Returns the most that a reader may have buffered when it fetches, with one response that is arriving.
+std::size_t bufferLimitOf(Context& context, const App& reader) {
+  if (!reader.has("fetch.max.bytes", "")) return 2 * reader.bytes("fetch.max.bytes");
+  if (!reader.has("max.partition.fetch.bytes", "")) return 2 * kDefaultFetchMaxBytes;
+  // A ReadAhead cannot need more than the application has ever taken. It buffers twice its need, and a response may
+  // exceed the need by one unit.
+  constexpr std::size_t kUnit = std::size_t{1024} * 1024;
+  const std::size_t need = std::max(kUnit, context.history.takenBytes[reader.name]);
+  return std::min(3 * need + kUnit, 2 * kDefaultFetchMaxBytes);
+}
+
 }  // namespace
 
 // The size of compressed records cannot be seen from outside.
@@ -65,7 +76,7 @@ void checkFetchBudget(Context& context, const App& reader, const FetchSession& s
   const std::size_t partitionLimit = reader.has("max.partition.fetch.bytes", "")
                                          ? consumer::FetchGrowth::kBudget
                                          : reader.bytes("max.partition.fetch.bytes");
-  if (all != 0 && (maximum > partitionLimit || all > 2 * reader.bytes("fetch.max.bytes")))
+  if (all != 0 && (maximum > partitionLimit || all > bufferLimitOf(context, reader)))
     context.reportViolation("a consumer fetches though its buffer is full",
                             formatted("{}: {} bytes, {} of one partition", reader.name, all, maximum));
 }

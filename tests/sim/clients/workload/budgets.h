@@ -7,6 +7,8 @@
 
 namespace klamm::sim {
 
+inline constexpr std::size_t kDefaultFetchMaxBytes = 52'428'800;
+
 /// Checks that the records that a producer holds fit into buffer.memory. Threading: only the simulation's thread.
 class SendBudget {
  public:

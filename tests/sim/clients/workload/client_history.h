@@ -55,6 +55,8 @@ struct ClientHistory {
   std::vector<Buffer> frames = {};  ///< everything that the clients' kernels accepted; only with acks=0 or floods
   /// The offset after the furthest record returned, keyed by reader and partition.
   std::map<std::string, std::map<std::int32_t, std::int64_t>> furthest = {};
+  /// The most bytes that can have left each reader's buffer.
+  std::map<std::string, std::size_t> takenBytes = {};
 
   /// Returns the record that has exactly this value, or null. A value begins with the index of its record.
   [[nodiscard]] SentRecord* find(std::string_view value) {

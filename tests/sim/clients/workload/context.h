@@ -1,12 +1,14 @@
 #pragma once
 // State shared by the parts of a run.
 
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "base/format.h"
 #include "sim/clients/fake_broker/cluster.h"
+#include "sim/clients/fake_broker/lane_watch.h"
 #include "sim/clients/workload/client_history.h"
 #include "sim/clients/workload/plan.h"
 
@@ -20,6 +22,7 @@ struct Context {
   const Millis faultFreeAt = plan.faultFreeAt();
   const Millis healthyAt = plan.healthyAt();
   ClientHistory history = {};
+  std::optional<LaneWatch> lanes = {};  ///< only with long links
   int activeWriters = 0;
   bool isShortOfMemory = false;  ///< some allocations inside send() fail
   bool wantsFlood = false;       ///< a fault has begun that needs large batches

@@ -81,6 +81,17 @@ FaultActions withLowBandwidth(Context& context, const Fault& fault) {
           [setAll] { setAll(Link::kUnlimited); }};
 }
 
+FaultActions withConnectionLimit(Link& link, std::uint64_t bits) {
+  return {[&link, bits] {
+            // A failed login would also fail the calls of the clients whose usual connection it hits.
+            using enum Link::Excess;
+            Draw draw(bits);
+            const std::size_t limit = link.connections() + draw.oneOf({0U, 1U, 2U, 5U});
+            link.limitConnections(limit, draw.oneOf({IsRefused, IsReset, Hangs}));
+          },
+          [&link] { link.limitConnections(Link::kUnlimited); }};
+}
+
 FaultActions actionsOf(Context& context, const Fault& fault) {
   Cluster& cluster = context.cluster;
   const int id = context.plan.brokerOf(fault);
@@ -153,6 +164,10 @@ FaultActions actionsOf(Context& context, const Fault& fault) {
       }};
     case FaultKind::LowBandwidth:
       return withLowBandwidth(context, fault);
+    case FaultKind::Backlog:  // the writers read it from the plan
+      return {[&context] { context.world.trace().logEvent("a backlog begins"); }};
+    case FaultKind::LimitConnections:
+      return withConnectionLimit(broker.link(), bits);
   }
   return {};
 }

@@ -32,7 +32,9 @@ bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true")
 
 /// Returns true if no request with this record can fail, unless its batch is too large for the topic.
 bool isUndisturbed(const Plan& plan, const SentRecord& sent) {
-  const auto isHarmless = [](const Fault& fault) { return fault.kind == FaultKind::LowerLimit; };
+  const auto isHarmless = [](const Fault& fault) {
+    return fault.kind == FaultKind::LowerLimit || fault.kind == FaultKind::Backlog;
+  };
   return sent.at - World::kStart >= plan.brokersLearnWithin &&
          std::all_of(plan.faults.begin(), plan.faults.end(), isHarmless);
 }
@@ -136,7 +138,7 @@ bool mayBeLost(Context& context, const SentRecord& sent) {
   if (sent.app->has("acks", "1")) return false;
   const auto concernsLeaders = [](const Fault& fault) {
     using enum FaultKind;
-    constexpr FaultKind kHarmless[] = {MoveCoordinator, NoMemory, LowerLimit, SlowLink, CutLink, Throttle};
+    constexpr FaultKind kHarmless[] = {MoveCoordinator, NoMemory, LowerLimit, SlowLink, CutLink, Throttle, Backlog};
     return std::ranges::find(kHarmless, fault.kind) == std::end(kHarmless);
   };
   const auto& faults = context.plan.faults;

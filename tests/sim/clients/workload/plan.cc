@@ -5,6 +5,7 @@
 #include "sim/clients/workload/apps.h"
 #include "sim/clients/workload/default_member.h"
 #include "sim/clients/workload/draw.h"
+#include "sim/clients/workload/long_link.h"
 #include "sim/clients/workload/node_faults.h"
 
 namespace klamm::sim {
@@ -129,6 +130,16 @@ Millis Plan::passableAt() const {
   return passable + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
+/// One broker may lead all partitions, and a client with one request at a time uses half of its connection.
+Millis Plan::backlogTime() const {
+  if (!distance.isLong()) return Millis(0);
+  const auto perConnection = distance.window * static_cast<std::size_t>(std::chrono::seconds(1) / distance.roundTrip);
+  const std::size_t rate = std::min(perConnection, distance.sharedBandwidth / std::max<std::size_t>(apps.size(), 1));
+  std::size_t bytes = 0;
+  for (const Fault& fault : faults) bytes += fault.bytes;
+  return Millis(2 * bytes * 1000 / rate);
+}
+
 /// In the worst case, a request sent just before a fault ends times out, and so does the one queued after it. Then the
 /// client connects, asks for the metadata and sends again, each after a back-off with 20% jitter.
 Millis Plan::recovery() const {
@@ -139,7 +150,7 @@ Millis Plan::recovery() const {
     const Millis timeouts = 2 * app.time("request.timeout.ms") + connecting * 6 / 5;
     longest = std::max(longest, (faults.empty() ? Millis(0) : timeouts) + backoffs * 6 / 5);
   }
-  return longest + Millis(1000);
+  return longest + backlogTime() + Millis(1000);
 }
 
 Millis Plan::groupRecovery() const {
@@ -161,6 +172,7 @@ std::span<const WorkloadSpec> workloadSpecs() {
       {.name = "new-group", .weight = 6, .specialize = addDefaultMembers},
       {.name = "processing", .weight = 2, .specialize = addProcessors},
       {.name = "processing-cooperative", .weight = 1, .isCooperative = true, .specialize = addProcessors},
+      {.name = "long-link", .weight = 1, .specialize = addLongLinks},
   };
   return kWorkloads;
 }

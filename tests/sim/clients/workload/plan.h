@@ -13,6 +13,7 @@
 #include "base/time_limit.h"
 #include "sim/clients/fake_broker/image.h"
 #include "sim/clients/workload/draw.h"
+#include "sim/core/link.h"
 
 namespace klamm::sim {
 
@@ -46,6 +47,9 @@ enum class FaultKind : std::uint8_t {
   LowBandwidth,  ///< all links become too slow for grown batches, but not for those of batch.size
   // Only in plans with default members.
   Retention,  ///< all but the newest records of each partition are deleted
+  // Only in plans with long links.
+  Backlog,           ///< the writers send megabytes at once, to all partitions
+  LimitConnections,  ///< a broker accepts only a few more connections
 };
 inline constexpr std::size_t kCommonFaultKinds = static_cast<std::size_t>(FaultKind::NoMemory) + 1;
 
@@ -58,6 +62,7 @@ struct Fault {
   bool isForever = false;                       ///< the broker never returns
   std::size_t limit = kDefaultMaxMessageBytes;  ///< max.message.bytes during the fault
   std::size_t bandwidth = 0;                    ///< bytes a second, for LowBandwidth
+  std::size_t bytes = 0;                        ///< of all writers, for Backlog
   /// Returns the time from which the cluster works again.
   [[nodiscard]] Millis isOverAt() const { return isForever ? at : at + lasts; }
 };
@@ -104,6 +109,7 @@ struct App {
   [[nodiscard]] bool sendsFromTwoThreads() const { return seed % 3 == 0; }
   [[nodiscard]] bool closesWithoutFlush() const { return seed % 5 < 2; }
   [[nodiscard]] bool runsOnEventLoop() const { return seed % 3 == 1; }
+  [[nodiscard]] bool napsAfterFirstRecord() const { return seed % 4 == 0; }
   [[nodiscard]] bool commitsWithShortTimeout() const { return seed % 2 == 0; }
 };
 
@@ -127,6 +133,7 @@ struct Plan {
   bool isCooperative = false;      ///< the group's members keep their partitions during a rebalance
   std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::size_t maxRequestBytes = SIZE_MAX;  ///< socket.request.max.bytes
+  Link::Distance distance = {};            ///< see long_link.h
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};
 
@@ -160,6 +167,8 @@ struct Plan {
   [[nodiscard]] Millis faultFreeAt() const;
   /// Returns the time from which batches of batch.size get through. Only LowBandwidth may last longer.
   [[nodiscard]] Millis passableAt() const;
+  /// Returns the longest time that a client needs to write or to read all backlogs.
+  [[nodiscard]] Millis backlogTime() const;
   /// Returns the longest time from faultFreeAt() until every client works normally again.
   [[nodiscard]] Millis recovery() const;
   /// Returns the time after which nothing may fail.

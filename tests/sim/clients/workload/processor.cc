@@ -121,6 +121,11 @@ ParallelOptions<std::string, std::string> Processor::options() {
   ParallelOptions<std::string, std::string> options{.ordering = history_.ordering(), .concurrency = concurrency_};
   options.maxBufferedBytes = draw_.oneOf({5'000, 50'000, 5'000'000});
   options.maxUncommittedRecords = draw_.oneOf({3, 30, 100'000});
+  // Only a consumer that keeps up with a long link adds connections.
+  if (context_.plan.distance.isLong()) {
+    options.maxBufferedBytes = draw_.oneOf({1'000'000, 20'000'000});
+    options.maxUncommittedRecords = 100'000;
+  }
   options.retry = {.attempts = 5, .backoff = draw_.time(0, 30), .maxBackoff = Millis(100)};
   if (!history_.isStrict()) {
     options.retry.attempts = draw_.between(1, 3);

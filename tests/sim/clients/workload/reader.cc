@@ -1,9 +1,18 @@
 #include "sim/clients/workload/reader.h"
 
+#include <utility>
+
+#include "sim/clients/workload/budgets.h"
 #include "sim/clients/workload/clients.h"
 #include "sim/clients/workload/node_faults.h"
 
 namespace klamm::sim {
+namespace {
+
+/// The most that a record takes in a batch besides its value, including the batch's header.
+constexpr std::size_t kMaxOverhead = 100;
+
+}  // namespace
 
 void Reader::run() {
   context_.world.sleep(app_.begins);
@@ -15,13 +24,14 @@ void Reader::run() {
   for (std::int32_t i = 0; i < context_.plan.partitions; ++i) partitions.push_back({Context::kTopic, i});
   consumer.assign(partitions);
   Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
+  const Millis drain = kDrain + context_.plan.backlogTime();  // a late seek may repeat all of it
   while (!context_.isOver() && (context_.activeWriters > 0 || unreadPartition() >= 0)) {
     toleratingRefusals(context_, [&] { pollOnce(loop, wakeups); });
     if (context_.activeWriters > 0) {
       maybeSleepSeekOrPause(consumer);
     } else if (!paused_.empty()) {
       pauseOrResume(consumer, *paused_.begin());
-    } else if (context_.world.sinceStart() > std::max(context_.writtenAt, healthyAt_) + kDrain &&
+    } else if (context_.world.sinceStart() > std::max(context_.writtenAt, healthyAt_) + drain &&
                unreadPartition() >= 0) {
       reportLag();
       return;
@@ -55,6 +65,7 @@ void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
   next = record.offset + 1;
   std::int64_t& furthest = context_.history.furthest[app_.name][record.partition];
   furthest = std::max(furthest, next);
+  context_.history.takenBytes[app_.name] += record.value->size() + kMaxOverhead;
   context_.history.returned.push_back({.app = &app_,
                                        .partition = record.partition,
                                        .offset = record.offset,
@@ -66,15 +77,22 @@ void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
 void Reader::maybeSleepSeekOrPause(Consumer& consumer) {
   const auto partition =
       static_cast<std::int32_t>(random_->below(static_cast<std::uint64_t>(context_.plan.partitions)));
+  if (!next_.empty() && std::exchange(owesNap_, false)) context_.world.sleep(kNap);
   if (random_->below(30) == 0) context_.world.sleep(Millis(random_->below(300)));
   if (random_->below(40) == 0) seekBack(consumer, partition);
   if (random_->below(40) == 0) pauseOrResume(consumer, partition);
+}
+
+void Reader::announceJump() {
+  context_.history.takenBytes[app_.name] += kDefaultFetchMaxBytes;
+  if (context_.lanes) context_.lanes->onJump(app_.name);
 }
 
 void Reader::seekBack(Consumer& consumer, std::int32_t partition) {
   std::int64_t& next = next_[partition];
   next = static_cast<std::int64_t>(random_->below(static_cast<std::uint64_t>(next) + 1));
   context_.world.trace().logEvent("{} seeks to offset {} of partition {}", app_.name, next, partition);
+  announceJump();
   consumer.seek({Context::kTopic, partition}, next);
 }
 
@@ -82,6 +100,7 @@ void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
   const TopicPartitions selected = {{Context::kTopic, partition}};
   if (!paused_.contains(partition)) {
     paused_.insert(partition);
+    announceJump();
     consumer.pause(selected);
     return;
   }

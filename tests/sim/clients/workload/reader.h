@@ -24,10 +24,14 @@ class Reader {
  private:
   /// Time allowed for reading the remaining records after the cluster has recovered.
   static constexpr Millis kDrain{3000};
+  /// Long enough for a consumer that ignores its limits to fetch most of a backlog.
+  static constexpr Millis kNap{8000};
   using Consumer = klamm::Consumer<std::string, std::string>;
   void pollOnce(LoopConsumer& loop, Wakeups& wakeups);
   void take(const ConsumerRecord<std::string, std::string>& record);
   void maybeSleepSeekOrPause(Consumer& consumer);
+  /// Call it before a seek or a pause, which may drop buffered records.
+  void announceJump();
   void seekBack(Consumer& consumer, std::int32_t partition);
   void pauseOrResume(Consumer& consumer, std::int32_t partition);
   /// Returns the first partition with unread records, or -1.
@@ -39,6 +43,7 @@ class Reader {
   std::unique_ptr<Random> random_;
   std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition
   std::set<std::int32_t> paused_;
+  bool owesNap_ = context_.plan.distance.isLong() && app_.napsAfterFirstRecord();
   Millis healthyAt_ = context_.healthyAt;
 };
 

@@ -10,6 +10,7 @@
 #include "sim/clients/workload/default_member.h"
 #include "sim/clients/workload/faults.h"
 #include "sim/clients/workload/logs.h"
+#include "sim/clients/workload/long_link.h"
 #include "sim/clients/workload/member.h"
 #include "sim/clients/workload/node_faults.h"
 #include "sim/clients/workload/processor.h"
@@ -65,6 +66,7 @@ void startApps(Context& context, GroupHistory& group, ProcessingHistory& process
 /// Installs the checks of requests.
 void watchRequests(Context& context) {
   const auto& apps = context.plan.apps;
+  if (context.plan.distance.isLong()) context.lanes.emplace(context.cluster);
   context.cluster.onBatch = [&context](const Request& request, BytesView batch) {
     for (const App& app : context.plan.apps) {
       if (app.kind == AppKind::Writer && app.name == request.client()) checkBatchSize(context, app, batch);
@@ -109,7 +111,8 @@ struct RunState {
             .noticesWithin = plan.controllerNoticesWithin,
             .hasSessions = plan.hasSessions,
             .hasRacks = plan.hasRacks,
-            .maxMessageBytes = plan.maxMessageBytes};
+            .maxMessageBytes = plan.maxMessageBytes,
+            .distance = plan.distance};
   }
 
   World world;
@@ -135,6 +138,7 @@ void checkEnd(Context& context, GroupHistory& group, World::StopReason end) {
     return;
   }
   checkLogs(context);
+  checkLanes(context);
   if (!context.isOver()) checkProgress(context);
   checkRefusedRecords(context);
   if (!context.isOver() && !context.plan.has(FaultKind::Recreate)) group.checkCommitted(Member::kGroup);

@@ -1,5 +1,6 @@
 #include "sim/clients/workload/sending_thread.h"
 
+#include <algorithm>
 #include <cstring>
 #include <new>
 #include <optional>
@@ -20,6 +21,8 @@ constexpr int kQuietPauseFactor = 5;
 constexpr Millis kFloodsUntil{800};
 constexpr int kMaxRandomFloods = 2;
 constexpr std::uint64_t kMaxPadding = 3000;
+/// The records of a backlog are large, because the checks pay for each one.
+constexpr std::uint64_t kMaxBacklogPadding = 30'000;
 
 using detail::SendMode;
 
@@ -81,15 +84,33 @@ void SendingThread::sendFlood() {
   const std::uint64_t maxCount = app_.growsBatches() && (random_->below(3) == 0 || isNarrow) ? 300 : 60;
   const std::uint64_t pauseOnceIn = random_->below(2) == 0 ? maxCount : 15;
   for (auto count = 10 + random_->below(maxCount); count > 0 && !context_.isOver(); --count) {
-    std::string padding(kMaxPadding - random_->below(1000), '.');
-    // Otherwise no compressed batch would reach a limit.
-    for (std::size_t at = 1; app_.compresses() && at + 8 <= padding.size(); at += 10) {
-      const std::uint64_t noise = random_->next();
-      std::memcpy(&padding[at], &noise, sizeof noise);
-    }
-    send(partition, padding);
+    send(partition, incompressiblePadding(kMaxPadding - random_->below(1000)));
     if (random_->below(pauseOnceIn) == 0) context_.world.sleep(std::chrono::microseconds(random_->below(2000)));
   }
+}
+
+void SendingThread::sendBacklogs() {
+  const Plan& plan = context_.plan;
+  const auto writers = static_cast<std::size_t>(std::ranges::count(plan.apps, AppKind::Writer, &App::kind));
+  for (const Fault& fault : plan.faults) {
+    if (fault.kind != FaultKind::Backlog) continue;
+    context_.world.sleep(std::max(fault.at - context_.world.sinceStart(), Millis(0)));
+    for (std::size_t bytes = 0; bytes < fault.bytes / writers && !context_.isOver();) {
+      const std::string padding = incompressiblePadding(random_->below(kMaxBacklogPadding));
+      send(static_cast<std::int32_t>(random_->below(static_cast<std::uint64_t>(plan.partitions))), padding);
+      bytes += padding.size();
+    }
+  }
+}
+
+/// Otherwise no compressed batch would reach a limit.
+std::string SendingThread::incompressiblePadding(std::size_t size) {
+  std::string padding(size, '.');
+  for (std::size_t at = 1; app_.compresses() && at + 8 <= padding.size(); at += 10) {
+    const std::uint64_t noise = random_->next();
+    std::memcpy(&padding[at], &noise, sizeof noise);
+  }
+  return padding;
 }
 
 SentRecord& SendingThread::nextRecord(std::int32_t partition, const std::string& padding) {

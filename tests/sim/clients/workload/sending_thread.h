@@ -37,6 +37,8 @@ class SendingThread {
 
   /// Sends, flushes and pauses while `shouldContinue` returns true.
   void workWhile(const std::function<bool()>& shouldContinue);
+  /// Sends the writer's share of each Backlog in the plan, at its time.
+  void sendBacklogs();
   /// Sends to this partition, or to any partition if it is -1.
   void sendOne(std::int32_t partition);
   /// Flushes. Every record that this thread has sent must then have a result.
@@ -50,6 +52,7 @@ class SendingThread {
   [[nodiscard]] bool isFloodDue();
   /// Sends enough to one partition for its batches to grow.
   void sendFlood();
+  [[nodiscard]] std::string incompressiblePadding(std::size_t size);
   void send(std::int32_t partition, const std::string& padding);
   /// Makes one call. Returns false if the producer refuses the record with WouldBlock.
   [[nodiscard]] bool offer(detail::SendMode mode, const SimProducer::Record& record, SentRecord& sent);

@@ -25,8 +25,13 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   World::ThreadId thread = 0;
   if (app_.sendsFromTwoThreads())
     thread = context_.world.start(app_.name + "b", [&] { second.workWhile([&] { return !isFlushed; }); });
+  SendingThread third(context_, app_, producer, budget_, app_.name + "c", app_.seed + 2);
+  World::ThreadId backlogs = 0;
+  if (context_.plan.has(FaultKind::Backlog))
+    backlogs = context_.world.start(app_.name + "c", [&] { third.sendBacklogs(); });
   const Millis faultsEnd = std::max(context_.plan.minWriteTime, context_.faultFreeAt);
   self.workWhile([&] { return context_.world.sinceStart() < faultsEnd; });
+  if (backlogs != 0) context_.world.join(backlogs);
   awaitRecovery(self);
   if (writesUntilDeadline()) self.workWhile([&] { return context_.world.sinceStart() < context_.healthyAt; });
   if (!context_.isOver()) sendToAll(self);
@@ -34,7 +39,9 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   isFlushed = true;
   if (thread != 0) context_.world.join(thread);
   if (!context_.isOver()) self.flush(app_.time("delivery.timeout.ms"));
-  if (second.open() != 0) second.flush(app_.time("delivery.timeout.ms"));
+  for (SendingThread* other : {&second, &third}) {
+    if (other->open() != 0) other->flush(app_.time("delivery.timeout.ms"));
+  }
   const bool mayRace = context_.plan.yieldOnceIn != 0 && app_.time("linger.ms") > flushLimit();
   for (int i = 0; i < (mayRace ? kRaces : 1) && !context_.isOver(); ++i) flushWhileSending(self, second);
 }

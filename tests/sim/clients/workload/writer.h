@@ -6,7 +6,8 @@
 namespace klamm::sim {
 
 /// Sends until the faults end and the cluster recovers. Then sends one last record to each partition, which must
-/// arrive soon. Some writers have a second thread that sends with the same producer. Threading: one simulated thread.
+/// arrive soon. Some writers have a second thread that sends with the same producer, and a third sends the backlogs.
+/// Threading: one simulated thread.
 class Writer {
  public:
   Writer(Context& context, const App& app) : context_(context), app_(app), budget_(context, app) {}
