@@ -281,8 +281,6 @@ TEST_P(Lanes, DoNotOpenToASlowBroker) {
 
 TEST_P(Lanes, CloseUnderLoadIfTheBandwidthIsTheLimit) {
   distance_.sharedBandwidth = kConnectionRate;
-  // During the trial, four responses of 1 to 2 MiB share the link.
-  if (!produces()) allowedProblem_ = HasSubstr("the broker or the network is slow");
   run([&] {
     offer(30 * kMegabyte);
     workUntilExtra(1);
@@ -440,8 +438,8 @@ TEST_F(ConsumerLanes, ShareTheReadAhead) {
     offer(60 * kMegabyte);
     workUntilExtra(kPartitions - 1);
     world_.sleep(10s);
-    // Twice a need of up to 3 MB, and the smallest request on each connection.
-    EXPECT_LT(readAhead(), 6'000'000 + (kPartitions + 1) * 1'100'000);
+    // A need of up to 3 MB: twice in the buffer, and once in flight.
+    EXPECT_LT(readAhead(), 9'000'000U);
     EXPECT_GT(left(), 30 * kMegabyte);
   });
 }

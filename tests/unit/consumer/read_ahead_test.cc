@@ -42,14 +42,16 @@ class ReadAheadTest : public ::testing::Test {
 TEST_F(ReadAheadTest, IsSmallForANearBrokerAtAHighRate) {
   read(1000, 100us, 1s);
   EXPECT_EQ(readAhead_.limit(), 2 * kMiB);
-  EXPECT_EQ(readAhead_.nextRequestSize(1, 1), kMiB);
+  EXPECT_EQ(readAhead_.nextRequestSize(1, 1, 1), kMiB);
+  EXPECT_EQ(readAhead_.nextRequestSize(1, 8, 1), kMiB);
+  EXPECT_EQ(readAhead_.nextRequestSize(1, 8, 8), kMiB / 8);
 }
 
 TEST_F(ReadAheadTest, CoversEightRoundTripsAndFallsWithTheRate) {
   read(105, 25ms, 3s);
   EXPECT_EQ(readAhead_.limit() / kMiB, 41U);
-  EXPECT_EQ(readAhead_.nextRequestSize(1, 1), 20 * kMiB);
-  EXPECT_EQ(readAhead_.nextRequestSize(1, 4), 5 * kMiB);
+  EXPECT_EQ(readAhead_.nextRequestSize(1, 1, 1), 20 * kMiB);
+  EXPECT_EQ(readAhead_.nextRequestSize(1, 4, 4), 5 * kMiB);
   read(1, 25ms, 3s);
   EXPECT_EQ(readAhead_.limit(), 2 * kMiB);
 }
@@ -83,7 +85,7 @@ TEST_F(ReadAheadTest, DoesNotTakeAPauseForALargePoll) {
 
 TEST_F(ReadAheadTest, RequestsGrowWithTheirPartitionsAndVary) {
   std::set<std::size_t> sizes;
-  for (int i = 0; i < 20; ++i) sizes.insert(readAhead_.nextRequestSize(640, 1) / kMiB);
+  for (int i = 0; i < 20; ++i) sizes.insert(readAhead_.nextRequestSize(640, 1, 1) / kMiB);
   EXPECT_THAT(sizes, ElementsAre(10, 11));
 }
 

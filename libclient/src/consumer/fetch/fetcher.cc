@@ -189,6 +189,24 @@ bool Fetcher::isWithinBudget(PartitionState& state, const std::optional<Route>& 
   return !budget_->hasWaiters() || predictedOffset(brokers_[{route->node, route->lane}], state) == state.nextFetch;
 }
 
+/// Both lanes would otherwise carry the same records, over a link that is too slow already.
+bool Fetcher::chooseLane(PartitionState& state, Route& route) {
+  const std::size_t wanted = lanes_.laneOf(state, route.node);
+  if (wanted != state.lane && !awaitsResponse({route.node, state.lane}, state)) state.lane = wanted;
+  route.lane = state.lane;
+  return state.lane == wanted;
+}
+
+/// A response for an older incarnation will be dropped, so it does not count.
+bool Fetcher::awaitsResponse(FetchLane lane, const PartitionState& state) const {
+  const auto found = brokers_.find(lane);
+  if (found == brokers_.end()) return false;
+  const Broker& broker = found->second;
+  if (predictedOffset(broker, state) != state.nextFetch) return true;
+  const RequestedPartition* sent = broker.session.find(state.name->topic, {}, state.name->partition);
+  return broker.inFlight && sent != nullptr && sent->incarnation == state.incarnation;
+}
+
 bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
   // A partition that has moved or cannot be fetched leaves its old session, or that broker would keep sending it.
   std::optional<Route> route = usableRoute(state, cluster, now);
@@ -292,7 +310,7 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
   }
 
   const FetchInputs current{
-      .clusterVersion = cluster.version, .assignmentVersion = partitions.version(), .laneLayouts = reviewLanes(now)};
+      .clusterVersion = cluster.version, .assignmentVersion = partitions.version(), .laneLayout = lanes_.layout()};
   // New metadata, a new assignment, other lanes or an expired follower can change the request of any partition.
   const bool isUpToDate = inputs_ == current && now < replicaExpiry_;
   // The check visits every partition, so only simulations run it. It precedes the periodic full scan, which would
@@ -326,6 +344,7 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
   AssignedPartitions& partitions = subscriptions.partitions();
   if (main_ == nullptr) {
     if (budget_ != nullptr) noteFailingBrokers(now);
+    retryBy(lanes_.update(partitions, /*hasBudget=*/budget_ != nullptr, now));
     markAffected(subscriptions, cluster, now);
     partitions.unmarkIf([&](PartitionState& state) { return planPartition(state, cluster, now); });
     if (budget_ != nullptr) {
@@ -338,8 +357,15 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
     for (PartitionState* state : partitions.marked()) planCatchUp(*state, cluster, now);
   }
 
-  if (main_ == nullptr) updateReadAhead(partitions, now);
-  return startRequests(bufferedIn(partitions), now);
+  // poll() does not drain a paused partition, so counting its records could stop all others until it is resumed.
+  return startRequests(bufferedIn(partitions).readable, now);
+}
+
+std::vector<client::LaneChange> Fetcher::takeLaneChanges() {
+  auto changes = lanes_.takeChanges([this](FetchLane lane) { return brokers_[lane].inFlight.has_value(); });
+  // A lane that opens again must not inherit the failure that has closed it.
+  for (const client::LaneChange& change : changes) brokers_.erase({change.node, change.lane});
+  return changes;
 }
 
 std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimePoint now) {
@@ -347,7 +373,7 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
   // starve. An empty buffer is never full, even with a fetch.max.bytes of 0.
   const bool full = buffered > 0 && buffered >= static_cast<std::size_t>(settings_.maxBytes);
   // This spares a lane with nothing buffered, or other brokers' backlogs would delay its new records.
-  const bool isAhead = buffered > bufferLimit();
+  const bool isAhead = buffered > lanes_.bufferLimit();
 
   std::vector<Request> requests;
   for (auto& [lane, broker] : brokers_) {
@@ -355,6 +381,7 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
     const bool held = std::exchange(broker.held, false) || (isAhead && hasBuffered);
     const bool awaitsBackoff = std::exchange(broker.awaitsBackoff, false);
     FirstReads firstReads = std::exchange(broker.firstReads, {});
+    if (broker.session.wantedCount() == 0) lanes_.onIdle(lane);
     if (broker.inFlight || broker.session.wantedCount() == 0) continue;
 
     if (broker.retryAt > now) {
@@ -378,7 +405,9 @@ Fetcher::Request Fetcher::makeRequest(FetchLane lane, FetchSession& session, Dur
   request.lane = lane.lane;
   request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(maxWait).count());
   request.body.minBytes = settings_.minBytes;
-  request.body.maxBytes = requestSize(lane, session);
+  // A partition that a catch-up left out would have to wait for the long poll after all.
+  request.body.maxBytes =
+      main_ != nullptr ? settings_.maxBytes : lanes_.nextRequestSize(lane.node, session.wantedCount());
   request.body.isolationLevel = settings_.readCommitted ? 1 : 0;
   request.body.rackId = settings_.rack;
   session.fill(request.body);
@@ -575,6 +604,22 @@ void Fetcher::applyLostResponse(const ValidatedResponse& result, AssignedPartiti
   }
 }
 
+void Fetcher::reportToLanes(const ValidatedResponse& result, const AssignedPartitions& partitions, TimePoint now) {
+  const auto hasMore = [this](const PartitionResult& partition) {
+    const std::int64_t end = settings_.readCommitted ? partition.lastStableOffset : partition.highWatermark;
+    return end > (partition.records ? partition.records->nextFetch() : partition.fetchOffset);
+  };
+  lanes_.onResponse({.from = result.from,
+                     .at = now,
+                     .bytes = result.bytes,
+                     .isLost = result.isLost,
+                     .isThrottled = result.isThrottled,
+                     .leavesBacklog = result.bytes > 0 && std::ranges::any_of(result.partitions, hasMore),
+                     .timing = result.timing,
+                     .linkRoundTrip = result.linkRoundTrip},
+                    partitions);
+}
+
 bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
   AssignedPartitions& partitions = subscriptions.partitions();
   bool refresh = result.wantsNewMetadata;
@@ -593,7 +638,6 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
   // responses, since a catch-up is not timed. After a throttle, they must stay reset.
   const bool adapts = settings_.growthBudget > 0 && main_ == nullptr && !result.isThrottled;
   Samples samples;
-  bool leavesBacklog = false;
   for (PartitionResult& partition : result.partitions) {
     PartitionState* state = partitions.edit(partition.name, partition.incarnation);
     if (state == nullptr) continue;  // the position has jumped
@@ -635,15 +679,13 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
                                .timing = result.timing};
     const std::size_t wasBuffered = state->bufferedBytes;
     applyRecords(partition, *state, buffer, now);
-    readAhead_.onFetched(state->bufferedBytes - wasBuffered);
+    lanes_.onBuffered(state->bufferedBytes - wasBuffered);
     sample.isBehind = isBehind(*state);
-    leavesBacklog = leavesBacklog || sample.isBehind;
     // Only a partition with a backlog can grow, and only one that has grown can shrink.
     if (adapts && (sample.isBehind || limitOf(*state) > settings_.partitionMaxBytes))
       samples.emplace_back(state, sample);
   }
   if (!samples.empty()) adaptLimits(samples, partitions, now);
-  noteLatency(brokers_[result.from], result.timing, leavesBacklog);
   return refresh;
 }
 
@@ -664,10 +706,6 @@ void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, Fetch
   // A further fetch would only bring the same damaged batch.
   state.blocked = !result.records->isIntact();
   buffer.push(std::move(result.records));
-}
-
-bool Fetcher::isBehind(const PartitionState& state) const noexcept {
-  return state.nextFetch < state.end(settings_.readCommitted);
 }
 
 /// Divides the growth budget among the partitions that have a backlog or a grown limit. All of those are marked,

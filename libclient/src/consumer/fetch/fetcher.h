@@ -14,42 +14,16 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "client/metadata/metadata.h"
-#include "client/network/lanes.h"
 #include "consumer/fetch/fetch_buffer.h"
 #include "consumer/fetch/fetch_growth.h"
+#include "consumer/fetch/fetch_lanes.h"
 #include "consumer/fetch/fetch_preview.h"
 #include "consumer/fetch/fetch_session.h"
 #include "consumer/fetch/fetched_partition.h"
-#include "consumer/fetch/read_ahead.h"
 #include "consumer/subscription/subscription_state.h"
 #include "protocol/01_fetch.h"
 
 namespace klamm::consumer {
-
-/// The parsed fetch configuration.
-struct FetchSettings {
-  std::int32_t minBytes = 1;                               ///< fetch.min.bytes
-  std::int32_t maxBytes = 50 * 1024 * 1024;                ///< fetch.max.bytes of a request; see Fetcher
-  std::int32_t partitionMaxBytes = 1024 * 1024;            ///< max.partition.fetch.bytes
-  std::int32_t growthBudget = 0;                           ///< see FetchGrowth; 0 keeps partitionMaxBytes fixed
-  bool adaptsReadAhead = false;                            ///< a ReadAhead lowers maxBytes
-  std::size_t maxLanes = 1;                                ///< klamm.max.connections.per.broker
-  Duration maxWait = std::chrono::milliseconds(500);       ///< fetch.max.wait.ms
-  bool checkCrcs = true;                                   ///< check.crcs
-  bool readCommitted = false;                              ///< isolation.level
-  std::size_t decompressionLimit = kMaxDecompressedBatch;  ///< receive.message.max.bytes
-  std::string rack = {};                                   ///< client.rack
-  Duration retryBackoff = std::chrono::milliseconds(100);  ///< retry.backoff.ms
-  Duration metadataMaxAge = std::chrono::minutes(5);       ///< metadata.max.age.ms, for the choice of a replica
-};
-
-/// One of the connections on which a consumer fetches from a broker; see client::Lanes. Threading: value type.
-struct FetchLane {
-  FetchLane(client::NodeId broker, std::size_t number = 0) noexcept : node(broker), lane(number) {}
-  client::NodeId node;
-  std::size_t lane;
-  friend auto operator<=>(const FetchLane&, const FetchLane&) = default;
-};
 
 /// Plans Fetch requests, with at most one unanswered request per lane. Handles responses in two steps:
 /// validateResponse() scans the bytes without touching shared state, and apply() advances the partitions.
@@ -70,6 +44,8 @@ class Fetcher {
   /// With `main`, creates the fetcher that catches up on what the requests of `main` leave out.
   explicit Fetcher(FetchSettings settings, const Fetcher* main = nullptr)
       : settings_(std::move(settings)), main_(main) {}
+  Fetcher(const Fetcher&) = delete;
+  Fetcher& operator=(const Fetcher&) = delete;
 
   struct Request {
     client::NodeId node = -1;
@@ -82,9 +58,7 @@ class Fetcher {
                                           TimePoint now);
   /// Returns the extra connections to open or to close after a plan().
   [[nodiscard]] std::vector<client::LaneChange> takeLaneChanges();
-  void onLaneAttemptEnded(client::NodeId node, bool isOpen, TimePoint now) {
-    lanes_.at(node).onAttemptEnded(isOpen, now);
-  }
+  void onLaneAttemptEnded(client::NodeId node, bool isOpen, TimePoint now) { lanes_.onAttemptEnded(node, isOpen, now); }
   /// Returns true if the last plan() delayed a fetch until the application takes records.
   [[nodiscard]] bool held() const noexcept { return held_; }
   /// Returns true if the last plan() found a partition with an unknown leader or preferred follower.
@@ -128,7 +102,9 @@ class Fetcher {
     Duration linkRoundTrip = {};  ///< ConnectionStatus::roundTrip, if isWatched()
   };
   /// Returns true if the response counts for the number of lanes.
-  [[nodiscard]] bool isWatched(const ValidatedResponse& response) const;
+  [[nodiscard]] bool isWatched(const ValidatedResponse& response) const {
+    return lanes_.watches(response.from.node, response.bytes);
+  }
   /// Notes that the first bytes of a response have arrived. Optional for a response that arrives in one piece.
   void onFirstBytesArrived(FetchLane lane, TimePoint now);
   /// Handles the start of a response. Returns true if the next request on `lane` need not wait for the rest.
@@ -164,17 +140,12 @@ class Fetcher {
     std::optional<InFlight> arriving = {};  ///< partially received; it precedes inFlight
     TimePoint retryAt = {};                 ///< set from a failure until the next response
     RoundTripEstimate roundTrip = {};
-    Duration backlogLatency = {};  ///< of a fetch, if the last response has left a backlog
-    bool isFailing = false;        ///< only set with a FetchBudget
+    bool isFailing = false;  ///< only set with a FetchBudget
     // Collected by plan().
     bool held = false;
     bool hasBuffered = false;
     bool awaitsBackoff = false;  ///< its request leaves out a partition, and so must not outlast the backoff
     FirstReads firstReads = {};
-
-    [[nodiscard]] bool hasBacklog() const noexcept {
-      return backlogLatency > Duration::zero() && session.wantedCount() > 0;
-    }
   };
   /// Where the metadata says to fetch a partition.
   struct Route {
@@ -189,7 +160,7 @@ class Fetcher {
   struct FetchInputs {
     std::uint64_t clusterVersion = 0;
     std::uint64_t assignmentVersion = 0;
-    std::uint64_t laneLayouts = 0;
+    std::uint64_t laneLayout = 0;
     friend bool operator==(const FetchInputs&, const FetchInputs&) = default;
   };
   using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
@@ -205,23 +176,9 @@ class Fetcher {
   [[nodiscard]] std::optional<Route> usableRoute(PartitionState& state, const client::ClusterSnapshot& cluster,
                                                  TimePoint now);
   void noteFailingBrokers(TimePoint now);
-
-  // These are in fetcher_lanes.cc.
-  [[nodiscard]] client::Lanes& lanesOf(client::NodeId node);
-  /// Returns a number that changes whenever partitions may have to move.
-  [[nodiscard]] std::uint64_t reviewLanes(TimePoint now);
   /// Sets the lane of the route. Returns false if the partition must first wait for a response on its former lane.
   [[nodiscard]] bool chooseLane(PartitionState& state, Route& route);
   [[nodiscard]] bool awaitsResponse(FetchLane lane, const PartitionState& state) const;
-  /// Call it before the response's records enter the buffer.
-  void reportToLanes(const ValidatedResponse& result, const AssignedPartitions& partitions, TimePoint now);
-  [[nodiscard]] static std::size_t bufferedIn(const AssignedPartitions& partitions) noexcept;
-  /// Returns the most that may be buffered without a pause.
-  [[nodiscard]] std::size_t bufferLimit() const noexcept;
-  void updateReadAhead(const AssignedPartitions& partitions, TimePoint now) noexcept;
-  static void noteLatency(Broker& broker, const FetchTiming& timing, bool leavesBacklog) noexcept;
-  [[nodiscard]] std::int32_t requestSize(FetchLane lane, const FetchSession& session);
-
   /// Updates the partition in the FetchBudget. Returns false if the next request must leave it out.
   [[nodiscard]] bool isWithinBudget(PartitionState& state, const std::optional<Route>& route);
   /// Updates the partition in the sessions. Returns true if it is idle.
@@ -239,7 +196,10 @@ class Fetcher {
   [[nodiscard]] static std::int64_t predictedOffset(const Broker& broker, const PartitionState& state);
   [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
   [[nodiscard]] static FetchTiming measure(Broker& broker, const InFlight& request, TimePoint now);
-  [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
+  [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept {
+    return state.isBehind(settings_.readCommitted);
+  }
+  void reportToLanes(const ValidatedResponse& result, const AssignedPartitions& partitions, TimePoint now);
   static void applyLostResponse(const ValidatedResponse& result, AssignedPartitions& partitions);
   void adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
@@ -257,8 +217,7 @@ class Fetcher {
   FetchSettings settings_;
   const Fetcher* main_;
   std::map<FetchLane, Broker> brokers_;
-  std::map<client::NodeId, client::Lanes> lanes_;  ///< only the main fetcher has any
-  ReadAhead readAhead_;
+  FetchLanes lanes_{settings_};                 ///< only the main fetcher uses it
   std::optional<FetchInputs> inputs_;           ///< at the last full scan
   TimePoint replicaExpiry_ = TimePoint::max();  ///< no idle partition's preferred replica expires earlier
   TimePoint nextFullScan_ = TimePoint::max();

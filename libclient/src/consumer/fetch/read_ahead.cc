@@ -44,12 +44,14 @@ void ReadAhead::update(Buffered buffered, Duration roundTrip, TimePoint now) noe
   updatedAt_ = now;
 }
 
-std::size_t ReadAhead::nextRequestSize(std::size_t partitions, std::size_t sharers) noexcept {
+std::size_t ReadAhead::nextRequestSize(std::size_t partitions, std::size_t sharers, std::size_t lanes) noexcept {
   const std::size_t share = std::max(need_ / std::max<std::size_t>(sharers, 1), partitions * kBytesPerPartition);
+  // Apache Kafka cuts off a batch at the limit, so whole units waste the least. The lanes of a broker share the first.
+  const std::size_t unit = std::clamp(share, kUnit / lanes, kUnit);
   // A broker fills a response with one partition after another, and the last gets only the rest, but loses its turn.
   // With a constant size, that could be the same partition every time.
   const std::size_t variation = partitions > 1 && coin_() > std::minstd_rand::max() / 2 ? 1 : 0;
-  return (std::max<std::size_t>(share / kUnit, 1) + variation) * kUnit;
+  return (std::max<std::size_t>(share / unit, 1) + variation) * unit;
 }
 
 }  // namespace klamm::consumer

@@ -31,8 +31,9 @@ class ReadAhead {
 
   /// Returns the most that may be buffered without a pause.
   [[nodiscard]] std::size_t limit() const noexcept { return 2 * need_; }
-  /// Returns the size of the next request. It has this many `partitions`, and `sharers` connections have a backlog.
-  [[nodiscard]] std::size_t nextRequestSize(std::size_t partitions, std::size_t sharers) noexcept;
+  /// Returns the size of the next request. It has this many `partitions`, `sharers` connections have a backlog, and its
+  /// broker has this many `lanes`.
+  [[nodiscard]] std::size_t nextRequestSize(std::size_t partitions, std::size_t sharers, std::size_t lanes) noexcept;
 
  private:
   /// The default of max.partition.fetch.bytes, and about the largest batch that a broker accepts by default.

@@ -144,6 +144,8 @@ struct PartitionState {
   [[nodiscard]] std::int64_t end(bool readCommitted) const noexcept {
     return readCommitted ? lastStableOffset : highWatermark;
   }
+  /// Returns true if the broker has records that are not fetched yet.
+  [[nodiscard]] bool isBehind(bool readCommitted) const noexcept { return nextFetch < end(readCommitted); }
   /// Returns false if the end is unknown, or if the position shows that it is out of date.
   [[nodiscard]] bool knowsEnd(bool readCommitted) const noexcept {
     return end(readCommitted) >= (hasPosition() ? position.offset : 0);
