@@ -124,6 +124,7 @@ class LongLink : public ::testing::Test {
   }
 
   World world_{1};
+  std::string value_ = std::string(kRecordBytes, 'x');
   Link::Distance distance_ = kFar;
   /// If the limit is not set, a consumer closes one of its usual connections early.
   Config config_{{"connections.max.idle.ms", "540000"}};
@@ -170,7 +171,6 @@ class LongLink : public ::testing::Test {
     ++arrived_.at(static_cast<std::size_t>(partition));
   }
 
-  const std::string value_ = std::string(kRecordBytes, 'x');
   ApiKey api_ = {};
   std::vector<std::int64_t> offered_ = std::vector<std::int64_t>(kPartitions + 1);
   std::vector<std::int64_t> arrived_ = offered_;  ///< acknowledged or polled
@@ -333,6 +333,30 @@ TEST_P(Lanes, DoNotLetBacklogsHoldUpAQuietPartition) {
 // ---- the producer ---------------------------------------------------------------------------------------------------
 
 using ProducerLanes = LongLink;
+
+/// One worker compresses a batch of one record in 2 ms of virtual time, and cannot make it smaller.
+class CompressingLanes : public LongLink {
+ protected:
+  CompressingLanes() {
+    config_.set("compression.type", "snappy").set("klamm.compression.threads", 1).set("batch.size", kRecordBytes);
+    for (char& byte : value_) byte = static_cast<char>(world_.scenarioRandom().next());
+  }
+};
+
+TEST_F(CompressingLanes, OpenIfTheLinkIsTheLimit) {
+  run(ApiKey::Produce, [&] {
+    transfer(8 * kMegabyte);
+    EXPECT_GT(mostLanes(), 1U);
+  });
+}
+
+TEST_F(CompressingLanes, DoNotOpenIfTheWorkersAreTheLimit) {
+  distance_.window = 4'000'000;
+  run(ApiKey::Produce, [&] {
+    transfer(8 * kMegabyte);
+    EXPECT_EQ(extraAttempts(), 0U);
+  });
+}
 
 TEST_F(ProducerLanes, DoNotOpenWithoutAcknowledgements) {
   config_.set("acks", "0");

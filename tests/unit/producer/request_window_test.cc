@@ -55,5 +55,11 @@ TEST(RequestWindow, IgnoresZeroLatencySamples) {
   EXPECT_EQ(window.size(), kMax);
 }
 
+TEST(RequestWindow, CountsARequestOfTinyBatchesAsSmall) {
+  EXPECT_TRUE(RequestWindow::isSmall(10'000, 1));
+  EXPECT_FALSE(RequestWindow::isSmall(100'000, 10));
+  EXPECT_TRUE(RequestWindow::isSmall(100'000, 500));
+}
+
 }  // namespace
 }  // namespace klamm::producer

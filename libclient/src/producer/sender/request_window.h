@@ -23,7 +23,7 @@ class RequestWindow {
   /// Other requests are neither delayed nor measured, because their transfer time distorts the latency. A request with
   /// many tiny batches is small too: they cost both sides more memory and time than their records do.
   [[nodiscard]] static constexpr bool isSmall(std::size_t bytes, std::size_t batches) noexcept {
-    constexpr std::size_t kTinyBatch = 2048;
+    constexpr std::size_t kTinyBatch = 512;
     return bytes < kSmall || bytes < batches * kTinyBatch;
   }
 

@@ -428,7 +428,7 @@ std::shared_ptr<DrainedRequest> Sender::nextRequest(LaneState& node, TimePoint n
   request->sentAt = now;
   request->drainedBytes = request->bytes();
   request->leavesBacklog =
-      std::ranges::any_of(node.ready, [now](const BatchQueue* queue) { return queue->readyTime() <= now; });
+      std::ranges::any_of(node.ready, [&](BatchQueue* queue) { return waitsForLink(*queue, now); });
   request->extraTime = extraTimeFor(*request);
   splitter_.mutePartitions(*request);
 
@@ -444,6 +444,16 @@ std::shared_ptr<DrainedRequest> Sender::nextRequest(LaneState& node, TimePoint n
   else if (transactions_ != nullptr)
     request->maxVersion = kFirstVersionOfV2 - 1;
   return request;
+}
+
+/// A batch that still needs a worker would not leave sooner with more connections.
+bool Sender::waitsForLink(BatchQueue& queue, TimePoint now) const {
+  if (queue.readyTime() > now) return false;
+  if (!accumulator_.compressor().isHeavy(now)) return true;
+  const SpinGuard guard(queue.lock);
+  if (queue.batches.empty()) return false;
+  const Batch& first = *queue.batches.front();
+  return first.job == JobState::Over && !first.is(BatchState::Compressing);
 }
 
 /// Adds the first batch of each ready queue, and then of each queue in `lingering`, while they fit.

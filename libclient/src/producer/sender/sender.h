@@ -113,6 +113,7 @@ class Sender {
   /// Returns when the next of the broker's remaining batches becomes ready.
   [[nodiscard]] TimePoint nextReadyAt(const LaneState& node, TimePoint now) const;
   [[nodiscard]] std::shared_ptr<DrainedRequest> nextRequest(LaneState& node, TimePoint now, TimePoint& next);
+  [[nodiscard]] bool waitsForLink(BatchQueue& queue, TimePoint now) const;
   void fill(DrainedRequest& request, std::span<BatchQueue* const> along, TimePoint now);
   enum class Linger : bool { Respect, Skip };
   /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `capacity` prevents that.
