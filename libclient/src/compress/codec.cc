@@ -52,6 +52,7 @@ CompressionLevels compressionLevels(CompressionType type) noexcept {
 }
 
 Status compress(Compression compression, BytesView input, std::vector<std::byte>& out) {
+  if (!compressionFromId(static_cast<int>(compression.type))) return fail(ErrorCode::UnsupportedCompressionType);
   const int level = compression.level.value_or(compressionLevels(compression.type).byDefault);
   switch (compression.type) {
     case CompressionType::None:

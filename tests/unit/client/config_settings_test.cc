@@ -85,6 +85,7 @@ void add(Fields& fields, const producer::ProducerSettings& producer) {
   FIELD(producer, retries);
   FIELD(producer, maxRequestSize);
   FIELD(producer, maxInFlight);
+  FIELD(producer, maxLanes);
   FIELD(producer, acks);
   FIELD(producer, idempotent);
   fields["producer.codec"] = std::to_string(static_cast<int>(producer.compression.type));
@@ -105,6 +106,8 @@ void add(Fields& fields, const consumer::ConsumerSettings& consumer) {
   FIELD(fetch, maxBytes);
   FIELD(fetch, partitionMaxBytes);
   FIELD(fetch, growthBudget);
+  FIELD(fetch, adaptsReadAhead);
+  FIELD(fetch, maxLanes);
   FIELD(fetch, maxWait);
   FIELD(fetch, checkCrcs);
   FIELD(fetch, decompressionLimit);
@@ -268,6 +271,7 @@ const std::vector<KeyEffect> kKeyEffects = {
     {kProducer, "retries", "1", {"producer.retries"}},
     {kProducer, "max.request.size", "1", {"producer.maxRequestSize"}},
     {kProducer, "max.in.flight.requests.per.connection", "1", {"producer.maxInFlight"}},
+    {kProducer, "klamm.max.connections.per.broker", "1", {"producer.maxLanes"}},
     {kProducer, "enable.idempotence", "false", {"producer.idempotent"}},
     {kProducer, "compression.type", "snappy", {"producer.codec"}},
     {kProducer, "compression.gzip.level", "1", {"producer.level"}, {{"compression.type", "gzip"}}},
@@ -291,14 +295,18 @@ const std::vector<KeyEffect> kKeyEffects = {
     {kConsumer, "client.rack", "r", {"fetch.rack", "group.rack"}},
     {kConsumer, "enable.auto.commit", "false", {"consumer.autoCommit"}},
     {kConsumer, "exclude.internal.topics", "false", {"consumer.excludeInternalTopics"}},
-    {kConsumer, "fetch.max.bytes", "1", {"fetch.maxBytes"}},
+    {kConsumer, "fetch.max.bytes", "1", {"fetch.adaptsReadAhead", "fetch.maxBytes"}},
+    {kConsumer, "klamm.max.connections.per.broker", "1", {"fetch.maxLanes"}},
     {kConsumer, "fetch.max.wait.ms", "1", {"fetch.maxWait"}},
     {kConsumer, "fetch.min.bytes", "2", {"fetch.minBytes"}},
     {kConsumer, "group.id", "h", {"group.groupId"}},
     {kConsumer, "group.instance.id", "i", {"group.instanceId"}},
     {kConsumer, "heartbeat.interval.ms", "1", {"group.heartbeatInterval"}},
     {kConsumer, "isolation.level", "read_uncommitted", {"fetch.readCommitted"}},
-    {kConsumer, "max.partition.fetch.bytes", "1", {"fetch.growthBudget", "fetch.partitionMaxBytes"}},
+    {kConsumer,
+     "max.partition.fetch.bytes",
+     "1",
+     {"fetch.adaptsReadAhead", "fetch.growthBudget", "fetch.partitionMaxBytes"}},
     {kConsumer, "group.protocol", "CONSUMER", {"group.protocol", "consumer.assignors"}},
     {kConsumer, "group.remote.assignor", "range", {"group.remoteAssignor"}, {{"group.protocol", "consumer"}}},
     {kConsumer, "max.poll.interval.ms", "1", {"group.maxPollInterval"}},
