@@ -213,7 +213,7 @@ TEST_P(Lanes, MultiplyTheRateAtLeastByFour) {
   if (produces()) config_.set("acks", "1").set("buffer.memory", 64'000'000);  // no sequence numbers keep the order
   run([&] {
     offer(48 * kMegabyte);
-    workUntilLeft(40 * kMegabyte);
+    workUntilLeft(std::int64_t{40} * kMegabyte);
     const TimePoint begun = world_.now();
     const auto bytes = static_cast<double>(left() * kRecordBytes);
     workUntilLeft(0);
@@ -306,7 +306,7 @@ TEST_P(Lanes, AdvanceAllBacklogsAtAboutTheSamePace) {
   if (produces()) config_.set("buffer.memory", 80'000'000).set("batch.size", 100'000);
   run([&] {
     offer(kPartitions * 5 * kMegabyte);
-    workUntil([&] { return arrived() >= kPartitions * 3 * kMegabyte; });
+    workUntil([&] { return arrived() >= std::int64_t{3} * kPartitions * kMegabyte; });
     // A partition moves in steps of up to 1 MB.
     for (int partition = 0; partition < kPartitions; ++partition)
       EXPECT_NEAR(static_cast<double>(arrivedIn(partition)), 3 * kMegabyte, 1.5 * kMegabyte) << partition;
@@ -469,7 +469,7 @@ TEST_F(ConsumerLanes, ShareTheReadAhead) {
 }
 
 TEST_F(ConsumerLanes, FillThePollsOfAnApplicationThatPaysForEach) {
-  constexpr std::size_t kPoll = 6 * kMegabyte;
+  constexpr std::size_t kPoll = std::size_t{6} * kMegabyte;
   distance_.window = 1'000'000;
   config_.set("max.poll.records", static_cast<int>(kPoll));
   run(ApiKey::Fetch, [&] {

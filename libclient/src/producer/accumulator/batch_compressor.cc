@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <new>
+#include <tuple>
 #include <utility>
 
 #include "base/platform/pages.h"
@@ -144,7 +145,7 @@ std::size_t BatchCompressor::run(const Job& job, record::CompressionScratch* scr
 
   const std::size_t bytes = builder.sizeInBytes();
   try {  // after a failure the builder is unchanged, and the sender tries again
-    static_cast<void>(compress(builder, scratch));
+    std::ignore = compress(builder, scratch);
   } catch (const std::bad_alloc&) {
   }
 
