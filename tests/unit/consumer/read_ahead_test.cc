@@ -45,6 +45,7 @@ TEST_F(ReadAheadTest, IsSmallForANearBrokerAtAHighRate) {
   EXPECT_EQ(readAhead_.nextRequestSize(1, 1, 1), kMiB);
   EXPECT_EQ(readAhead_.nextRequestSize(1, 8, 1), kMiB);
   EXPECT_EQ(readAhead_.nextRequestSize(1, 8, 8), kMiB / 8);
+  EXPECT_EQ(readAhead_.nextRequestSize(1, 1, 8), kMiB / 8);
 }
 
 TEST_F(ReadAheadTest, CoversEightRoundTripsAndFallsWithTheRate) {

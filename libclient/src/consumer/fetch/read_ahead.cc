@@ -45,7 +45,7 @@ void ReadAhead::update(Buffered buffered, Duration roundTrip, TimePoint now) noe
 }
 
 std::size_t ReadAhead::nextRequestSize(std::size_t partitions, std::size_t sharers, std::size_t lanes) noexcept {
-  const std::size_t share = std::max(need_ / std::max<std::size_t>(sharers, 1), partitions * kBytesPerPartition);
+  const std::size_t share = std::max(need_ / std::max(sharers, lanes), partitions * kBytesPerPartition);
   // Apache Kafka cuts off a batch at the limit, so whole units waste the least. The lanes of a broker share the first.
   const std::size_t unit = std::clamp(share, kUnit / lanes, kUnit);
   // A broker fills a response with one partition after another, and the last gets only the rest, but loses its turn.
