@@ -30,7 +30,7 @@ class SharedClock final : public Clock {
 class Workers : public CompressionHarness {
  protected:
   Workers() {
-    accumulatorClock = &sharedClock;
+    producerClock = &sharedClock;
     settings.bufferMemory = 160'000;  // a share is about twelve batches
     // The workers read the real time. This keeps a heavy load from ending.
     clock.advance(systemClock().now() - clock.now() + std::chrono::hours(1));

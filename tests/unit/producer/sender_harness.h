@@ -58,7 +58,7 @@ class SenderHarness : public ::testing::Test {
     return s;
   }();
   klamm::test::ManualClock clock;
-  const Clock* accumulatorClock = &clock;
+  const Clock* producerClock = &clock;
   klamm::test::MockNetworkClient network;
   klamm::test::FakeMetadata metadata;
   std::unique_ptr<Random> random = seededRandom(42);
@@ -72,13 +72,13 @@ class SenderHarness : public ::testing::Test {
   std::vector<std::string> warnings;
 
   void start(const std::vector<client::NodeId>& leaders = {1}) {
-    accumulator = std::make_unique<RecordAccumulator>(settings, *accumulatorClock, *random);
+    accumulator = std::make_unique<RecordAccumulator>(settings, *producerClock, *random);
     if (settings.transactionalId) {
       transactions = std::make_unique<TransactionDriver>(*accumulator, network, coordinators, clock, *random,
                                                          [this] { sender->drive(); });
     }
     sender = std::make_unique<SenderDriver>(
-        *accumulator, network, metadata, clock, *random,
+        *accumulator, network, metadata, *producerClock, *random,
         Log([this](LogLevel, std::string_view line) { warnings.emplace_back(line); }, LogLevel::Warn),
         [this](TimePoint at) { wakeAt = std::min(wakeAt, at); }, transactions.get());
     metadata.addListener([this](const client::Snapshot& snapshot) { sender->onMetadata(*snapshot); });
