@@ -281,6 +281,8 @@ TEST_P(Lanes, DoNotOpenToASlowBroker) {
 
 TEST_P(Lanes, CloseUnderLoadIfTheBandwidthIsTheLimit) {
   distance_.sharedBandwidth = kConnectionRate;
+  // A response of 2 MiB needs 2.6 s on this link, and can need more than 5 s while other lanes share it.
+  if (!produces()) allowedProblem_ = HasSubstr("the broker or the network is slow");
   run([&] {
     offer(30 * kMegabyte);
     workUntilExtra(1);
