@@ -154,7 +154,7 @@ def with_partitions(rate, partitions):
 # By round trip: enough that the first quarter covers TCP's slow start, and that the rest has many requests.
 LINK_MEGABYTES = {2: 600, 20: 180, 100: 100}
 SMALL_BUFFER_MEGABYTES = {"produce": 10, "consume": 25}  # at 20 ms
-TRANSFER_MEGABYTES = {"produce": {20: 360, 100: 72}, "consume": {20: 540, 100: 180}}  # a minute on one connection
+TRANSFER_MEGABYTES = {"produce": {20: 360, 100: 72}, "consume": {20: 670, 100: 260}}  # a minute on one connection
 TRANSFER_PEERS = (LIBRDKAFKA_DEFAULTS, FRANZ)
 LINK_BROKERS = {  # the prefix of the cases' names, and a title
     FAR_BROKER: ("link", BROKER),
