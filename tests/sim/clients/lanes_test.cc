@@ -410,6 +410,25 @@ TEST_F(ProducerLanes, CarryTransactions) {
   });
 }
 
+/// Apache Kafka refuses a transaction's request with this error if another lane's takes its place.
+TEST_F(ProducerLanes, DoNotUseUpTheRetriesOfATransaction) {
+  config_.set("transactional.id", "id").set("retries", 2).set("retry.backoff.max.ms", 100);
+  run(ApiKey::Produce, [&] {
+    offer(8 * kMegabyte);
+    workUntil([&] { return mostLanes() >= 4; });
+
+    int refused = 0;
+    cluster_->onRequest = [&](const Request& request) { refused += request.api() == ApiKey::Produce ? 1 : 0; };
+    cluster_->denials[ApiKey::Produce] = ErrorCode::NotEnoughReplicas;
+    workUntil([&] { return refused > 4 * kPartitions; });
+    cluster_->denials.clear();
+    cluster_->onRequest = [](const Request&) {};
+
+    producer_->commitTransaction();
+    EXPECT_EQ(left(), 0);
+  });
+}
+
 // ---- the consumer ---------------------------------------------------------------------------------------------------
 
 using ConsumerLanes = LongLink;
