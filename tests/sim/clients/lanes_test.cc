@@ -281,8 +281,6 @@ TEST_P(Lanes, DoNotOpenToASlowBroker) {
 
 TEST_P(Lanes, CloseUnderLoadIfTheBandwidthIsTheLimit) {
   distance_.sharedBandwidth = kConnectionRate;
-  // A response of 2 MiB needs 2.6 s on this link, and can need more than 5 s while other lanes share it.
-  if (!produces()) allowedProblem_ = HasSubstr("the broker or the network is slow");
   run([&] {
     offer(30 * kMegabyte);
     workUntilExtra(1);
@@ -446,6 +444,22 @@ TEST_F(ConsumerLanes, DoNotStayForASlowApplication) {
     EXPECT_EQ(extraConnections(), 0);
     readUntilLeft(0);
     EXPECT_EQ(extraAttempts(), attempts);
+  });
+}
+
+TEST_F(ConsumerLanes, MovePartitionsWithoutACatchUp) {
+  distance_.sharedBandwidth = kConnectionRate;
+  run(ApiKey::Fetch, [&] {
+    int catchUps = 0;
+    cluster_->onFetch = [&](const Request& request, const FetchSession&) {
+      catchUps += request.body<protocol::FetchRequest>()->maxWaitMs == 0 ? 1 : 0;
+    };
+    offer(30 * kMegabyte);
+    workUntilExtra(1);
+    workUntil([&] { return extraConnections() == 0; });
+    workFor(5s);
+    EXPECT_EQ(catchUps, 0);
+    cluster_->onFetch = [](const Request&, const FetchSession&) {};
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <tuple>
 
 #include "consumer/fetch/fetcher.h"
@@ -45,6 +46,14 @@ TEST_F(ReadingAhead, GrowsIfABrokerBecomesSlow) {
     consumeOldestBuffered();
   }
   EXPECT_GT(size, kMiB);
+}
+
+TEST_F(ReadingAhead, AsksAnOldBrokerForAllPartitionsAtOnce) {
+  auto topic = std::make_shared<client::TopicMetadata>(*cluster_.topic("t"));
+  topic->id = {};
+  cluster_.topics["t"] = topic;
+  assign({{"t", 0}, {"t", 2}});
+  EXPECT_EQ(plan().at(0).body.maxBytes, settings_.maxBytes);
 }
 
 TEST_F(ReadingAhead, AsksForMoreThanFetchMinBytes) {

@@ -90,5 +90,12 @@ TEST_F(ReadAheadTest, RequestsGrowWithTheirPartitionsAndVary) {
   EXPECT_THAT(sizes, ElementsAre(10, 11));
 }
 
+TEST_F(ReadAheadTest, LeavesTheApplicationOneResponseWhileTheNextArrives) {
+  readAhead_.setPartitions(640);
+  EXPECT_EQ(readAhead_.limit(), 10 * kMiB);
+  readAhead_.setPartitions(12);
+  EXPECT_EQ(readAhead_.limit(), 2 * kMiB);
+}
+
 }  // namespace
 }  // namespace klamm::consumer

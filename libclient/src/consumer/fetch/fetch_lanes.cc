@@ -66,10 +66,11 @@ std::size_t FetchLanes::backlogsOf(const Response& response, const AssignedParti
 }
 
 TimePoint FetchLanes::update(const AssignedPartitions& partitions, bool hasBudget, TimePoint now) {
-  adapts_ = settings_.adaptsReadAhead && !hasBudget;
+  mayAdapt_ = settings_.adaptsReadAhead && !hasBudget;
   Duration slowest = {};
   for (const auto& [lane, latency] : latencies_) slowest = std::max(slowest, latency);
-  if (adapts_) readAhead_.update(bufferedIn(partitions), slowest, now);
+  readAhead_.setPartitions(partitions.size());
+  if (mayAdapt_) readAhead_.update(bufferedIn(partitions), slowest, now);
 
   TimePoint next = TimePoint::max();
   for (auto& [node, lanes] : lanes_) next = std::min(next, lanes.review(now));
@@ -84,16 +85,17 @@ std::uint64_t FetchLanes::layout() const noexcept {
 
 std::size_t FetchLanes::bufferLimit() const noexcept {
   const auto limit = static_cast<std::size_t>(settings_.maxBytes);
-  return adapts_ ? std::min(limit, readAhead_.limit()) : limit;
+  return adapts() ? std::min(limit, readAhead_.limit()) : limit;
 }
 
-std::int32_t FetchLanes::nextRequestSize(client::NodeId node, std::size_t partitions) {
+std::int32_t FetchLanes::nextRequestSize(client::NodeId node, const FetchSession& session) {
   // fetch.max.bytes is for all lanes of a broker.
   const std::size_t lanes = lanesOf(node).count();
   const std::size_t limit = static_cast<std::size_t>(settings_.maxBytes) / lanes;
-  if (!adapts_) return static_cast<std::int32_t>(limit);
+  hasTopicIds_ = session.usesTopicIds();
+  if (!adapts()) return static_cast<std::int32_t>(limit);
 
-  const std::size_t size = readAhead_.nextRequestSize(partitions, latencies_.size(), lanes);
+  const std::size_t size = readAhead_.nextRequestSize(session.wantedCount(), latencies_.size(), lanes);
   // A broker would hold a smaller request for fetch.max.wait.ms, in the hope of bytes that cannot fit.
   return static_cast<std::int32_t>(std::min(std::max(size, 2 * static_cast<std::size_t>(settings_.minBytes)), limit));
 }

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "client/network/lanes.h"
 #include "consumer/fetch/fetch_growth.h"
+#include "consumer/fetch/fetch_session.h"
 #include "consumer/fetch/fetch_settings.h"
 #include "consumer/fetch/read_ahead.h"
 #include "consumer/subscription/assigned_partitions.h"
@@ -72,10 +73,13 @@ class FetchLanes {
 
   /// Returns the most that may be buffered without a pause.
   [[nodiscard]] std::size_t bufferLimit() const noexcept;
-  /// Returns the size of the next request to this broker, which has this many partitions.
-  [[nodiscard]] std::int32_t nextRequestSize(client::NodeId node, std::size_t partitions);
+  /// Returns the size of the next request to this broker. Call it after FetchSession::fill().
+  [[nodiscard]] std::int32_t nextRequestSize(client::NodeId node, const FetchSession& session);
 
  private:
+  /// Before topic ids (Kafka 2.8), a session does not let partitions with live traffic take turns (KAFKA-12330). The
+  /// first ones would fill every small response.
+  [[nodiscard]] bool adapts() const noexcept { return mayAdapt_ && hasTopicIds_; }
   [[nodiscard]] client::Lanes& lanesOf(client::NodeId node);
   void noteLatency(const Response& response);
   [[nodiscard]] std::size_t backlogsOf(const Response& response, const AssignedPartitions& partitions) const;
@@ -84,7 +88,8 @@ class FetchLanes {
   std::map<client::NodeId, client::Lanes> lanes_;
   std::map<FetchLane, Duration> latencies_;  ///< of the lanes whose last response has left a backlog
   ReadAhead readAhead_;
-  bool adapts_ = false;
+  bool mayAdapt_ = false;
+  bool hasTopicIds_ = true;  ///< in the last request
 };
 
 }  // namespace klamm::consumer

@@ -192,7 +192,11 @@ bool Fetcher::isWithinBudget(PartitionState& state, const std::optional<Route>& 
 /// Both lanes would otherwise carry the same records, over a link that is too slow already.
 bool Fetcher::chooseLane(PartitionState& state, Route& route) {
   const std::size_t wanted = lanes_.laneOf(state, route.node);
-  if (wanted != state.lane && !awaitsResponse({route.node, state.lane}, state)) state.lane = wanted;
+  if (wanted != state.lane && !awaitsResponse({route.node, state.lane}, state)) {
+    state.lane = wanted;
+    // The new lane's request lacks the partition. A catch-up would fetch whole backlogs beside it, over the same link.
+    state.catchUpOffset = state.nextFetch;
+  }
   route.lane = state.lane;
   return state.lane == wanted;
 }
@@ -405,13 +409,12 @@ Fetcher::Request Fetcher::makeRequest(FetchLane lane, FetchSession& session, Dur
   request.lane = lane.lane;
   request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(maxWait).count());
   request.body.minBytes = settings_.minBytes;
-  // A partition that a catch-up left out would have to wait for the long poll after all.
-  request.body.maxBytes =
-      main_ != nullptr ? settings_.maxBytes : lanes_.nextRequestSize(lane.node, session.wantedCount());
   request.body.isolationLevel = settings_.readCommitted ? 1 : 0;
   request.body.rackId = settings_.rack;
   session.fill(request.body);
   request.topicIds = session.usesTopicIds();
+  // A partition that a catch-up left out would have to wait for the long poll after all.
+  request.body.maxBytes = main_ != nullptr ? settings_.maxBytes : lanes_.nextRequestSize(lane.node, session);
 
   // A catch-up takes only the records that exist, and opens no session. It shares its connection with other requests,
   // which a long poll would block.

@@ -44,6 +44,9 @@ void ReadAhead::update(Buffered buffered, Duration roundTrip, TimePoint now) noe
   updatedAt_ = now;
 }
 
+/// Many partitions make the responses large. With less than those buffered, the application would wait for the next.
+std::size_t ReadAhead::limit() const noexcept { return std::max(2 * need_, partitions_ * kBytesPerPartition); }
+
 std::size_t ReadAhead::nextRequestSize(std::size_t partitions, std::size_t sharers, std::size_t lanes) noexcept {
   const std::size_t share = std::max(need_ / std::max(sharers, lanes), partitions * kBytesPerPartition);
   // Apache Kafka cuts off a batch at the limit, so whole units waste the least. The lanes of a broker share the first.

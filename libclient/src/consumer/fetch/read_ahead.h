@@ -24,13 +24,14 @@ class ReadAhead {
     std::size_t paused = 0;
   };
 
+  void setPartitions(std::size_t assigned) noexcept { partitions_ = assigned; }
   /// Records that this many bytes have entered the buffer.
   void onFetched(std::size_t bytes) noexcept { expected_ += bytes; }
   /// Follows the buffer. `roundTrip` is that of the slowest broker with a backlog, including its own time.
   void update(Buffered buffered, Duration roundTrip, TimePoint now) noexcept;
 
   /// Returns the most that may be buffered without a pause.
-  [[nodiscard]] std::size_t limit() const noexcept { return 2 * need_; }
+  [[nodiscard]] std::size_t limit() const noexcept;
   /// Returns the size of the next request. It has this many `partitions`, `sharers` connections have a backlog, and its
   /// broker has this many `lanes`.
   [[nodiscard]] std::size_t nextRequestSize(std::size_t partitions, std::size_t sharers, std::size_t lanes) noexcept;
@@ -40,6 +41,7 @@ class ReadAhead {
   static constexpr std::size_t kUnit = std::size_t{1024} * 1024;
 
   std::size_t need_ = kUnit;
+  std::size_t partitions_ = 0;
   std::size_t expected_ = 0;  ///< what would be buffered if the application had read nothing since the last update
   double rate_ = 0;           ///< at which the application reads, in bytes per second
   double burst_ = 0;          ///< the last full buffer that it took at once; it fades
