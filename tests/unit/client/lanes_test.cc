@@ -152,6 +152,17 @@ TEST_F(LanesOnALink, StayForALoadThatIsALittleTooHighForOne) {
   EXPECT_THAT(counts_, ElementsAre(1, 4));
 }
 
+TEST_F(LanesOnALink, CloseIfTheyPassedTheirTrialByChance) {
+  totalRate_ = 1.05 * kWindowRate;
+  while (lanes_.count() == 1) run(100ms);
+  backlogs_ = 0;
+  run(2s);
+  ASSERT_EQ(lanes_.count(), 4U);
+  backlogs_ = 12;
+  run(10s);
+  EXPECT_THAT(counts_, ElementsAre(1, 4, 12, 4, 1));
+}
+
 TEST_F(LanesOnALink, CloseAsTheLoadFallsButNotWithARequestInFlight) {
   run(2s);
   backlogs_ = 0;

@@ -484,6 +484,18 @@ TEST_F(NetworkClientTest, ACallForAnyNodePrefersANodeThatServesFetches) {
   EXPECT_EQ(transport_.last().to, (net::Endpoint{"two", 2}));
 }
 
+TEST_F(NodeHealthTest, ClosingOneExtraConnectionKeepsTheOthers) {
+  client_->connect(1, Channel::Coordinator);
+  loop_.runPosted();
+  transport_.last().drop(ErrorCode::NetworkException);
+  const FakeConnection& kept = open(channelOf(1, Channel::General));
+  const FakeConnection& closed = open(channelOf(2, Channel::General));
+  client_->disconnect(1, channelOf(2, Channel::General), ErrorCode::Cancelled);
+  loop_.runPosted();
+  EXPECT_TRUE(closed.isClosed());
+  EXPECT_FALSE(kept.isClosed());
+}
+
 TEST_F(NodeHealthTest, ACoordinatorKeepsAnAddressThatTheMetadataDoesNotList) {
   client_->learnCoordinator({.id = 1, .host = "alias", .port = 1});
   FakeConnection& coordinator = open(Channel::Coordinator);

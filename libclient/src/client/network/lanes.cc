@@ -42,6 +42,8 @@ constexpr double kLowestRate = 256 * 1024;
 constexpr std::size_t kStepFactor = 4;
 constexpr double kGainToStay = 1.3;
 constexpr double kFractionToKeep = 0.8;
+/// With a backlog, lanes must go on helping. They may have passed their trial while it was gone for a moment.
+constexpr double kGainToKeep = 1.1;
 constexpr int kRoundTripsPerReview = 50;
 constexpr Duration kShortestReview = 5s;
 
@@ -142,6 +144,10 @@ void Lanes::endTrial(double rate, TimePoint now) {
     failures_ = 0;
     return;
   }
+  failStep(now);
+}
+
+void Lanes::failStep(TimePoint now) {
   stepBack(now);
   pauseAfterFailure(now);
 }
@@ -183,6 +189,7 @@ TimePoint Lanes::review(TimePoint now) {
     // A lane has had too few responses to be measured, as when the load has ended.
     if (isTrial_) endTrial(rate, now);
     while (!steps_.empty() && rate < kFractionToKeep * steps_.back().rate) stepBack(now);
+    if (!steps_.empty() && lastBacklogs_ > 0 && rate < kGainToKeep * steps_.back().rate) failStep(now);
   }
   return count_ == 1 ? TimePoint::max() : reviewedAt_ + reviewInterval();
 }

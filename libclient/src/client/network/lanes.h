@@ -37,7 +37,8 @@ void perform(const LaneChange& change, NetworkClient& network, Duration timeout,
 ///       +--- pause <--- refused, or did not help          back to 4, and pause <-+------------+
 ///
 /// A step stays only while the rate is about that of the step before it or higher, so the lanes close when the load
-/// ends. The owner must not use another lane for a partition until its requests on the former one are answered.
+/// ends. With a backlog, it must be higher. The owner must not use another lane for a partition until its requests on
+/// the former one are answered.
 ///
 /// Threading: not synchronized.
 class Lanes {
@@ -111,6 +112,7 @@ class Lanes {
 
   void judge(TimePoint now);
   void endTrial(double rate, TimePoint now);
+  void failStep(TimePoint now);
   void stepBack(TimePoint now);
   void startLayout(std::size_t count, TimePoint now);
   void pauseAfterFailure(TimePoint now) noexcept;

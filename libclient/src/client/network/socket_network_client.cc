@@ -383,10 +383,11 @@ void SocketNetworkClient::onConnectionLost(NodeId node, const Error& reason) {
   // A direct node is not in the metadata and gets no kAnyNode calls, so its loss affects neither.
   if (isDirect(node)) return;
   if (reason.code() == ErrorCode::RequestTimedOut) onTimeout(node);
-  closeExtraIfCrowded(node);
   if (node >= 0) {
-    // Cancelled means that we closed the connection ourselves, which is no sign of stale metadata.
-    if (reason.code() != ErrorCode::Cancelled) onBrokerLost(node);
+    // Cancelled means that we closed the connection ourselves, which is no sign of a limit or of stale metadata.
+    if (reason.code() == ErrorCode::Cancelled) return;
+    closeExtraIfCrowded(node);
+    onBrokerLost(node);
     return;
   }
   MutexLock lock(mutex_);
