@@ -219,9 +219,22 @@ ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *SCALING, *LAT
 QUICK = [RATES[1], STRINGS, bare_tcp(20), PRODUCE[2], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3]]
 QUICK += [PINNED[2], LATENCY[1], START, IDLE, TRANSFERS[0], ZSTD, WORKERS[0], READ_TLS, *MEMORY, TOPICS[0]]
 
+COPIES = "Most of the time goes to [the broker, copies and checksums](method.md#where-the-time-goes)."
+ONE_READER = "librdkafka reads on one thread for each broker, and Klamm on one for all."
+MEMORY_REASON = (
+    "These run at full speed, where Klamm's producer fills up to `buffer.memory`, and its consumer reads further ahead "
+    "the faster it is. The `memory` cases compare the clients [at one rate](method.md#memory-at-the-same-rate)."
+)
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
 REASONS = {
-    CLUSTER[1].name: "librdkafka reads on one thread for each broker, and Klamm on one for all.",
+    LARGE.name: COPIES,
+    CLUSTER[0].name: COPIES + " franz-go borrows the caller's bytes, and so needs no large buffer.",
+    CLUSTER[1].name: ONE_READER,
+    READ_TLS.name: ONE_READER,
+    ON_KAFKA[3].name: "The broker limits this case, and its samples vary by a factor of two.",
+    ZSTD.name: "Klamm has one worker for each of the two processors, and librdkafka a thread for each of three brokers.",
+    GZIP.name: "Klamm's default level is 1, and librdkafka's 6. `compression.gzip.level` changes it.",
+    TOPICS[0].name: "As in Java, each first `send()` waits for its topic's metadata. librdkafka asks for many at once.",
     CLUSTER[2].name: "As in Java, Klamm commits all 24 positions. librdkafka commits only the one that has changed.",
     LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely.",
     NO_LINGER[1].name: "Its records wait longer, so more of them share a request.",

@@ -132,7 +132,7 @@ def memory_wins(results):
         for field, peer in goals.wins(results, case)
         if field == "memory_mb"
     ]
-    return [f"- A peer needs less memory in {', '.join(wins)}."] if wins else []
+    return [f"- A peer needs less memory in {', '.join(wins)}. {cases.MEMORY_REASON}"] if wins else []
 
 
 def peer_wins(results):
