@@ -232,7 +232,7 @@ REASONS = {
     CLUSTER[1].name: ONE_READER,
     READ_TLS.name: ONE_READER,
     ON_KAFKA[3].name: "The broker limits this case, and its samples vary by a factor of two.",
-    ZSTD.name: "Klamm has one worker for each of the two processors, and librdkafka a thread for each of three brokers.",
+    ZSTD.name: "Klamm has a worker for each of two processors, and librdkafka a thread for each of three brokers.",
     GZIP.name: "Klamm's default level is 1, and librdkafka's 6. `compression.gzip.level` changes it.",
     TOPICS[0].name: "As in Java, each first `send()` waits for its topic's metadata. librdkafka asks for many at once.",
     CLUSTER[2].name: "As in Java, Klamm commits all 24 positions. librdkafka commits only the one that has changed.",
