@@ -222,8 +222,8 @@ QUICK += [PINNED[2], LATENCY[1], START, IDLE, TRANSFERS[0], ZSTD, WORKERS[0], RE
 COPIES = "Most of the time goes to [the broker, copies and checksums](method.md#where-the-time-goes)."
 ONE_READER = "librdkafka reads on one thread for each broker, and Klamm on one for all."
 MEMORY_REASON = (
-    "These run at full speed, where Klamm's producer fills up to `buffer.memory`, and its consumer reads further ahead "
-    "the faster it is. The `memory` cases compare the clients [at one rate](method.md#memory-at-the-same-rate)."
+    "At full speed, Klamm's producer fills up to `buffer.memory`, and its consumer reads further ahead the "
+    "faster it is. The `memory` cases compare the clients [at one rate](method.md#memory-at-the-same-rate)."
 )
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
 REASONS = {
@@ -231,13 +231,14 @@ REASONS = {
     CLUSTER[0].name: COPIES + " franz-go borrows the caller's bytes, and so needs no large buffer.",
     CLUSTER[1].name: ONE_READER,
     READ_TLS.name: ONE_READER,
-    ON_KAFKA[3].name: "The broker limits this case, and its samples vary by a factor of two.",
+    ON_KAFKA[3].name: "The broker limits this case. Klamm's requests of at most 1 MB cost it more than larger ones.",
     ZSTD.name: "Klamm has a worker for each of two processors, and librdkafka a thread for each of three brokers.",
     GZIP.name: "Klamm's default level is 1, and librdkafka's 6. `compression.gzip.level` changes it.",
     TOPICS[0].name: "As in Java, each first `send()` waits for its topic's metadata. librdkafka asks for many at once.",
     CLUSTER[2].name: "As in Java, Klamm commits all 24 positions. librdkafka commits only the one that has changed.",
     LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely.",
-    NO_LINGER[1].name: "Its records wait longer, so more of them share a request.",
+    RATES[0].name: "Both mostly pay for waking threads, which varies with the machine's load.",
+    **{case.name: "Java's records wait longer, so more of them share a request." for case in [RATES[2], *NO_LINGER]},
 }
 
 
