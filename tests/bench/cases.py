@@ -237,7 +237,7 @@ REASONS = {
     TOPICS[0].name: "As in Java, each first `send()` waits for its topic's metadata. librdkafka asks for many at once.",
     CLUSTER[2].name: "As in Java, Klamm commits all 24 positions. librdkafka commits only the one that has changed.",
     LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely.",
-    RATES[0].name: "Both mostly pay for waking threads, which varies with the machine's load.",
+    RATES[0].name: "No records share a request at this rate, and Klamm's I/O threads need longer for each request.",
     **{case.name: "Java's records wait longer, so more of them share a request." for case in [RATES[2], *NO_LINGER]},
 }
 
